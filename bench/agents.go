@@ -165,12 +165,12 @@ func (b *orchestration) startAgentsAt(ctx context.Context, addrs []string) error
 		}
 		cfg := agent.Config{
 			Cluster: name, Version: "bench", Token: ticket.Token, Servers: []string{"http://" + addrs[i%len(addrs)]},
-			CRM: fmt.Sprint(b.farm.crms[name]), Dir: filepath.Join(b.secrets, name), Logger: slog.New(slog.DiscardHandler),
+			CRMAddr: fmt.Sprint(b.farm.crms[name]), Dir: filepath.Join(b.secrets, name), Logger: slog.New(slog.DiscardHandler),
 		}
 		if cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: b.kubeconfig(name)}); err != nil {
 			return err
 		}
-		if cfg.Modules, err = net.Listen("tcp", "127.0.0.1:0"); err == nil {
+		if cfg.ModuleListener, err = net.Listen("tcp", "127.0.0.1:0"); err == nil {
 			agents.Go(func() error { return agent.Run(life, cfg) })
 		}
 		return err

@@ -192,7 +192,7 @@ func (n *Node) collectPromises(ctx context.Context, request datadir.Promise) (ma
 func (n *Node) askPromise(ctx context.Context, id string, payload []byte) (promiseAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.IOTimeout)
 	defer cancel()
-	b, err := n.client.call(ctx, id, laneQuick, framePromise, payload)
+	b, err := n.client.call(ctx, id, trafficQuick, framePromise, payload)
 	if err != nil {
 		return promiseAnswer{}, err
 	}

@@ -52,7 +52,7 @@ func TestBootstrapRace(t *testing.T) {
 // Nodes that expect different numbers do not form a cluster (I5).
 func TestBootstrapExpectMismatch(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 2, testcluster.WithExpect(3), testcluster.NotStarted())
+	c := testcluster.New(t, 2, testcluster.WithBootstrapExpect(3), testcluster.NotStarted())
 	c.Add(2)
 	for i := range 3 {
 		c.Start(i)
@@ -242,7 +242,7 @@ func TestDataDirIsLocked(t *testing.T) {
 // bootstrap it, and the others are added.
 func TestMoreFreshNodesThanExpected(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 5, testcluster.WithExpect(3), testcluster.NotStarted())
+	c := testcluster.New(t, 5, testcluster.WithBootstrapExpect(3), testcluster.NotStarted())
 	for i := range 5 {
 		c.Start(i)
 	}

@@ -127,7 +127,7 @@ func (c Config) Validate() error {
 	}
 	check(c.NodeName != "" && len(c.NodeName) <= 63, "node name must have 1 to 63 bytes")
 	check(c.DataDir != "", "data directory must be set")
-	for _, key := range c.Missing() {
+	for _, key := range c.MissingSecuritySettings() {
 		check(false, "%s must be given when cluster.security is %s", key, c.Security)
 	}
 	check(!strings.ContainsAny(c.AdvertiseHost, "@"), "advertise host %q must be a host name or an address", c.AdvertiseHost)

@@ -49,9 +49,9 @@ type diskGuard struct {
 	logger  *slog.Logger
 	refused *metrics.Counter
 
-	// takeRoom reserves the space that the log needs next; short reports that this failed.
-	takeRoom func() error
-	short    func() bool
+	// reserveSpace reserves the space that the log needs next; short reports that this failed.
+	reserveSpace func() error
+	short        func() bool
 
 	state atomic.Int32
 	space atomic.Pointer[DiskSpace]
@@ -68,7 +68,7 @@ func newDiskGuard(cfg config.Disk, dir *datadir.Dir, look func(string) (DiskSpac
 	if look == nil {
 		look = datadir.SpaceOf
 	}
-	g := &diskGuard{dir: dir, look: look, logger: logger, takeRoom: func() error { return nil }, short: func() bool { return false },
+	g := &diskGuard{dir: dir, look: look, logger: logger, reserveSpace: func() error { return nil }, short: func() bool { return false },
 		refused: set.GetOrCreateCounter("oprc_disk_writes_refused_total")}
 	g.cfg.Store(&cfg)
 	g.space.Store(&DiskSpace{})
@@ -80,7 +80,7 @@ func newDiskGuard(cfg config.Disk, dir *datadir.Dir, look func(string) (DiskSpac
 
 // watch makes the guard manage the log's reserved space.
 func (g *diskGuard) watch(stores *datadir.Stores) {
-	g.takeRoom, g.short = stores.TakeRoom, stores.Short
+	g.reserveSpace, g.short = stores.ReserveSpace, stores.Short
 }
 
 // shortInterval is the check interval for a disk with little space. Such a disk may fill up in
@@ -136,8 +136,8 @@ func (g *diskGuard) check() {
 	}
 	g.space.Store(&space)
 	before := diskState(g.state.Load())
-	now := g.judge(space, before)
-	if err := g.takeRoom(); err != nil {
+	now := g.evaluate(space, before)
+	if err := g.reserveSpace(); err != nil {
 		now = diskFull
 		g.logger.Debug("the log has no room for what comes next", "err", err)
 	}
@@ -168,9 +168,9 @@ func (g *diskGuard) refuse(space DiskSpace) uint64 {
 	return limit(space.Total, cfg.RefusePercent, cfg.RefuseBytes)
 }
 
-// judge keeps a bad state until there is clearly more space, so that releasing the reserve does not
+// evaluate keeps a bad state until there is clearly more space, so that releasing the reserve does not
 // count as recovery.
-func (g *diskGuard) judge(space DiskSpace, before diskState) diskState {
+func (g *diskGuard) evaluate(space DiskSpace, before diskState) diskState {
 	alarm := g.alarm(space)
 	refuse := g.refuse(space)
 	if before == diskFull {

@@ -43,7 +43,7 @@ func classify(err error) *attemptError {
 	case errors.Is(err, raft.ErrNotLeader),
 		errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout),
-		errors.Is(err, datadir.ErrNoRoom):
+		errors.Is(err, datadir.ErrNoSpace):
 		return notProposed(err)
 	default:
 		return maybeProposed(err)

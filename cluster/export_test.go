@@ -39,11 +39,11 @@ func (n *Node) ReadRounds() (rounds, waiters uint64) {
 }
 
 // Vouched counts the read index requests that needed no round.
-func (n *Node) Vouched() uint64 { return n.metrics.readVouched.Get() }
+func (n *Node) Vouched() uint64 { return n.metrics.readConfirmedByFollower.Get() }
 
 // VouchedIndex returns the answer to a follower that claims to be in term.
 func (n *Node) VouchedIndex(peer string, term uint64) (uint64, bool) {
-	return n.reads.vouched(peer, term)
+	return n.reads.confirmedByFollower(peer, term)
 }
 
 // Forwarded counts the commands that this node sent to another.

@@ -17,8 +17,8 @@ func (n *Node) tryForward(ctx context.Context, leader string, kind frameType, da
 	n.metrics.forwarded.Inc()
 	var span *tracing.Span
 	if n.tracer != nil {
-		span = spanOf(n.tracer, data, tracing.Part{Name: "forward", Calls: true})
-		span.Text(tracing.Leader, n.serverName(leader))
+		span = spanOf(n.tracer, data, tracing.ChildSpan{Name: "forward", IsClient: true})
+		span.SetString(tracing.Leader, n.serverName(leader))
 	}
 	answer, err := n.callLeader(ctx, leader, kind, data)
 	span.End(err)
@@ -45,7 +45,7 @@ var errLeaderMoved = errors.New("another node became the leader")
 // old leader may have died silently, and the request id makes it safe to retry with the new one.
 func (n *Node) callLeader(ctx context.Context, leader string, kind frameType, data []byte) ([]byte, error) {
 	before := n.leaderID()
-	c := n.client.start(leader, laneBulk, kind, data, nil)
+	c := n.client.start(leader, trafficBulk, kind, data, nil)
 	for {
 		changed := n.changed.wait()
 		if now := n.leaderID(); now != "" && now != before && now != leader {

@@ -32,7 +32,7 @@ func TestGossipPartitionHeals(t *testing.T) {
 		}
 	}
 	testcluster.Wait(t, "all to know each other", known(2))
-	c.Mute(0, 1, 2)
+	c.BlockGossip(0, 1, 2)
 	testcluster.Wait(t, "all to forget each other", known(0))
 	holdsFor(t, time.Second, func() error {
 		if err := known(0)(); err != nil {
@@ -50,6 +50,6 @@ func TestGossipPartitionHeals(t *testing.T) {
 		}
 		return known(0)()
 	})
-	c.Mute()
+	c.BlockGossip()
 	testcluster.Wait(t, "all to know each other again", known(2))
 }

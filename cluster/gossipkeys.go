@@ -39,7 +39,7 @@ func openGossipKeys(cfg Config, logger *slog.Logger) (*gossipKeys, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster.gossip_keys_file: %w", err)
 	}
-	keys, err := pki.GossipKeys(content.Text())
+	keys, err := pki.ParseGossipKeys(content.Text())
 	if err != nil {
 		return nil, fmt.Errorf("cluster.gossip_keys_file: %s: %w", cfg.GossipKeysFile, err)
 	}
@@ -68,7 +68,7 @@ func (k *gossipKeys) refresh() {
 		return
 	}
 	k.seen = content
-	keys, err := pki.GossipKeys(content.Text())
+	keys, err := pki.ParseGossipKeys(content.Text())
 	if err == nil {
 		err = k.take(keys)
 	}

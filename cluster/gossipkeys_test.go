@@ -246,7 +246,7 @@ func TestGossipKeysAreReadAgain(t *testing.T) {
 	first, second, third := pki.NewGossipKey(), pki.NewGossipKey(), pki.NewGossipKey()
 	prints := map[string]string{}
 	for name, key := range map[string]string{"first": first, "second": second, "third": third} {
-		keys, err := pki.GossipKeys(key)
+		keys, err := pki.ParseGossipKeys(key)
 		if err != nil {
 			t.Fatal(err)
 		}

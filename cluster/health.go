@@ -94,7 +94,7 @@ func (p *pilot) strangersWelcome(servers []storage.ServerHealth) (warnings []str
 			continue
 		}
 		modes[heard.Auth] = append(modes[heard.Auth], s.Name)
-		if heard.OpenHTTP && !config.AuthMode(heard.Auth).RefusesStrangers() {
+		if heard.OpenHTTP && !config.AuthMode(heard.Auth).RequiresRemoteCredentials() {
 			open = append(open, s.Name)
 		}
 	}

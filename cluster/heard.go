@@ -54,8 +54,8 @@ func (p *progress) mark(id raft.ServerID) progressMark {
 	return m
 }
 
-// hear records a server's progress.
-func (p *progress) hear(id raft.ServerID, m progressMark) {
+// observe records a server's progress.
+func (p *progress) observe(id raft.ServerID, m progressMark) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.heard[id]
@@ -70,9 +70,9 @@ func (p *progress) hear(id raft.ServerID, m progressMark) {
 func (p *progress) listen(command any) {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:
-		p.hear(raft.ServerID(c.ID), progressMark{Term: c.Term})
+		p.observe(raft.ServerID(c.ID), progressMark{Term: c.Term})
 	case *raft.AppendEntriesRequest:
-		p.hear(raft.ServerID(c.ID), progressMark{Term: c.Term, Index: c.LeaderCommitIndex})
+		p.observe(raft.ServerID(c.ID), progressMark{Term: c.Term, Index: c.LeaderCommitIndex})
 	}
 }
 
@@ -108,7 +108,7 @@ func (p *progress) learn(payload []byte) {
 		return
 	}
 	for id, m := range t.Heard {
-		p.hear(id, m)
+		p.observe(id, m)
 	}
 	p.besides(t.Namesakes...)
 }
@@ -135,7 +135,7 @@ func (p *progress) isBeside(id raft.ServerID) bool {
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	err := t.NetworkTransport.RequestVote(id, target, args, resp)
 	if err == nil {
-		t.progress.hear(id, progressMark{Term: resp.Term})
+		t.progress.observe(id, progressMark{Term: resp.Term})
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func TestGoneLeaderHurriesTheElection(t *testing.T) {
 	for range 5 {
 		waitEverywhere(t, c, mustPut(t, c.Node(0), "p", "1").Index)
 		leader := c.Leader(t)
-		c.End(leader)
+		c.Exit(leader)
 		waitEverywhere(t, c, mustPut(t, c.Node(c.Up()[0]), "p", "2").Index)
 		if elections(c) > 0 {
 			return

@@ -413,7 +413,7 @@ func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 	if leader == "" || string(leader) == n.id.serverID {
 		return unavailable(nil, "there is no leader")
 	}
-	_, err := n.client.call(ctx, string(leader), laneQuick, frameTransfer, []byte(id))
+	_, err := n.client.call(ctx, string(leader), trafficQuick, frameTransfer, []byte(id))
 	if err != nil {
 		return unavailable(err, "leadership was not transferred")
 	}

@@ -59,7 +59,7 @@ func (l *linearizing) killLeader(t *testing.T) {
 	t.Helper()
 	leader := l.cluster.Leader(t)
 	l.mu.Lock()
-	crash := l.cluster.Take(leader)
+	crash := l.cluster.PrepareCrash(leader)
 	l.mu.Unlock()
 	crash()
 	l.progress(t, 150)

@@ -12,65 +12,65 @@ import (
 type nodeMetrics struct {
 	set *metrics.Set
 
-	leaderChanges    *metrics.Counter
-	leaderRuns       *metrics.Counter
-	proposals        *metrics.Counter
-	forwarded        *metrics.Counter
-	retries          *metrics.Counter
-	unknownOutcomes  *metrics.Counter
-	rejectedBusy     *metrics.Counter
-	entryCommands    *metrics.PrometheusHistogram
-	entryBytes       *metrics.PrometheusHistogram
-	readRounds       *metrics.Counter
-	readWaiters      *metrics.Counter
-	readFast         *metrics.Counter
-	readVouched      *metrics.Counter
-	connsAccepted    *metrics.Counter
-	connsRefused     *metrics.Counter
-	dials            *metrics.Counter
-	dialErrors       *metrics.Counter
-	rpcRequests      *metrics.Counter
-	digestMismatches *metrics.Counter
-	bootstrapRefused *metrics.Counter
-	configChanges    *metrics.Counter
-	deadRemoved      *metrics.Counter
-	diskStalls       *metrics.Counter
-	snapshotsSent    *metrics.Counter
-	commitNews       *metrics.Counter
-	suspicions       *metrics.Counter
-	elections        *metrics.Counter
+	leaderChanges           *metrics.Counter
+	leaderRuns              *metrics.Counter
+	proposals               *metrics.Counter
+	forwarded               *metrics.Counter
+	retries                 *metrics.Counter
+	unknownOutcomes         *metrics.Counter
+	rejectedBusy            *metrics.Counter
+	entryCommands           *metrics.PrometheusHistogram
+	entryBytes              *metrics.PrometheusHistogram
+	readRounds              *metrics.Counter
+	readWaiters             *metrics.Counter
+	readFast                *metrics.Counter
+	readConfirmedByFollower *metrics.Counter
+	connsAccepted           *metrics.Counter
+	connsRefused            *metrics.Counter
+	dials                   *metrics.Counter
+	dialErrors              *metrics.Counter
+	rpcRequests             *metrics.Counter
+	digestMismatches        *metrics.Counter
+	bootstrapRefused        *metrics.Counter
+	configChanges           *metrics.Counter
+	deadRemoved             *metrics.Counter
+	diskStalls              *metrics.Counter
+	snapshotsSent           *metrics.Counter
+	commitNews              *metrics.Counter
+	suspicions              *metrics.Counter
+	elections               *metrics.Counter
 }
 
 func newNodeMetrics(set *metrics.Set) *nodeMetrics {
 	return &nodeMetrics{
-		set:              set,
-		leaderChanges:    set.GetOrCreateCounter("oprc_cluster_leader_changes_total"),
-		leaderRuns:       set.GetOrCreateCounter("oprc_cluster_leader_runs_total"),
-		proposals:        set.GetOrCreateCounter("oprc_cluster_proposals_total"),
-		forwarded:        set.GetOrCreateCounter("oprc_cluster_proposals_forwarded_total"),
-		retries:          set.GetOrCreateCounter("oprc_cluster_proposal_retries_total"),
-		unknownOutcomes:  set.GetOrCreateCounter("oprc_cluster_unknown_outcomes_total"),
-		rejectedBusy:     set.GetOrCreateCounter("oprc_cluster_proposals_busy_total"),
-		entryCommands:    telemetry.Counts.Histogram(set, "oprc_cluster_entry_commands"),
-		entryBytes:       telemetry.Sizes.Histogram(set, "oprc_cluster_entry_size_bytes"),
-		readRounds:       set.GetOrCreateCounter("oprc_cluster_read_rounds_total"),
-		readWaiters:      set.GetOrCreateCounter("oprc_cluster_read_waiters_total"),
-		readFast:         set.GetOrCreateCounter("oprc_cluster_reads_single_voter_total"),
-		readVouched:      set.GetOrCreateCounter("oprc_cluster_reads_vouched_total"),
-		connsAccepted:    set.GetOrCreateCounter("oprc_cluster_connections_accepted_total"),
-		connsRefused:     set.GetOrCreateCounter("oprc_cluster_connections_refused_total"),
-		dials:            set.GetOrCreateCounter("oprc_cluster_dials_total"),
-		dialErrors:       set.GetOrCreateCounter("oprc_cluster_dial_errors_total"),
-		rpcRequests:      set.GetOrCreateCounter("oprc_cluster_rpc_requests_total"),
-		digestMismatches: set.GetOrCreateCounter("oprc_cluster_digest_mismatch_total"),
-		bootstrapRefused: set.GetOrCreateCounter("oprc_cluster_bootstrap_refused_total"),
-		configChanges:    set.GetOrCreateCounter("oprc_cluster_configuration_changes_total"),
-		diskStalls:       set.GetOrCreateCounter("oprc_disk_stalls_total"),
-		snapshotsSent:    set.GetOrCreateCounter("oprc_cluster_snapshots_sent_total"),
-		commitNews:       set.GetOrCreateCounter("oprc_cluster_commit_news_total"),
-		suspicions:       set.GetOrCreateCounter("oprc_cluster_leader_suspicions_total"),
-		elections:        set.GetOrCreateCounter("oprc_cluster_early_elections_total"),
-		deadRemoved:      set.GetOrCreateCounter("oprc_cluster_dead_servers_removed_total"),
+		set:                     set,
+		leaderChanges:           set.GetOrCreateCounter("oprc_cluster_leader_changes_total"),
+		leaderRuns:              set.GetOrCreateCounter("oprc_cluster_leader_runs_total"),
+		proposals:               set.GetOrCreateCounter("oprc_cluster_proposals_total"),
+		forwarded:               set.GetOrCreateCounter("oprc_cluster_proposals_forwarded_total"),
+		retries:                 set.GetOrCreateCounter("oprc_cluster_proposal_retries_total"),
+		unknownOutcomes:         set.GetOrCreateCounter("oprc_cluster_unknown_outcomes_total"),
+		rejectedBusy:            set.GetOrCreateCounter("oprc_cluster_proposals_busy_total"),
+		entryCommands:           telemetry.CountBuckets.Histogram(set, "oprc_cluster_entry_commands"),
+		entryBytes:              telemetry.SizeBuckets.Histogram(set, "oprc_cluster_entry_size_bytes"),
+		readRounds:              set.GetOrCreateCounter("oprc_cluster_read_rounds_total"),
+		readWaiters:             set.GetOrCreateCounter("oprc_cluster_read_waiters_total"),
+		readFast:                set.GetOrCreateCounter("oprc_cluster_reads_single_voter_total"),
+		readConfirmedByFollower: set.GetOrCreateCounter("oprc_cluster_reads_vouched_total"),
+		connsAccepted:           set.GetOrCreateCounter("oprc_cluster_connections_accepted_total"),
+		connsRefused:            set.GetOrCreateCounter("oprc_cluster_connections_refused_total"),
+		dials:                   set.GetOrCreateCounter("oprc_cluster_dials_total"),
+		dialErrors:              set.GetOrCreateCounter("oprc_cluster_dial_errors_total"),
+		rpcRequests:             set.GetOrCreateCounter("oprc_cluster_rpc_requests_total"),
+		digestMismatches:        set.GetOrCreateCounter("oprc_cluster_digest_mismatch_total"),
+		bootstrapRefused:        set.GetOrCreateCounter("oprc_cluster_bootstrap_refused_total"),
+		configChanges:           set.GetOrCreateCounter("oprc_cluster_configuration_changes_total"),
+		diskStalls:              set.GetOrCreateCounter("oprc_disk_stalls_total"),
+		snapshotsSent:           set.GetOrCreateCounter("oprc_cluster_snapshots_sent_total"),
+		commitNews:              set.GetOrCreateCounter("oprc_cluster_commit_news_total"),
+		suspicions:              set.GetOrCreateCounter("oprc_cluster_leader_suspicions_total"),
+		elections:               set.GetOrCreateCounter("oprc_cluster_early_elections_total"),
+		deadRemoved:             set.GetOrCreateCounter("oprc_cluster_dead_servers_removed_total"),
 	}
 }
 

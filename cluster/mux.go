@@ -342,7 +342,7 @@ func (m *mux) dialPeer(ctx context.Context, proto protocol, id, addr string) (ne
 	c.SetDeadline(deadline)
 	a, err := m.greet(ctx, c, proto, id)
 	if err == nil {
-		err = m.judge(a, id)
+		err = m.checkAnswer(a, id)
 	}
 	if err == nil {
 		err = m.meet(a.serverID, a.start, addr)
@@ -372,8 +372,8 @@ func (m *mux) greet(ctx context.Context, c *muxConn, proto protocol, id string) 
 	return a, explained(err)
 }
 
-// judge checks the answer to a dial.
-func (m *mux) judge(a answer, id string) error {
+// checkAnswer checks the answer to a dial.
+func (m *mux) checkAnswer(a answer, id string) error {
 	own := m.id.clusterID()
 	switch {
 	case a.status == statusTaken:

@@ -164,7 +164,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 			continue
 		}
 		pending++
-		c := n.client.start(id, laneQuick, frameConfirm, payload, replies)
+		c := n.client.start(id, trafficQuick, frameConfirm, payload, replies)
 		defer c.fail(context.Canceled) // no effect if the call has finished
 	}
 	for ; missing > 0; pending-- {
@@ -203,7 +203,7 @@ func (r *readIndexes) followerRound(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.roundTimeout())
 	defer cancel()
 	payload := binary.BigEndian.AppendUint64([]byte{0}, n.raft.CurrentTerm())
-	answer, err := n.client.call(ctx, leader, laneQuick, frameReadIndex, payload)
+	answer, err := n.client.call(ctx, leader, trafficQuick, frameReadIndex, payload)
 	if err != nil {
 		return 0, fmt.Errorf("ask leader for read index: %w", err)
 	}
@@ -219,8 +219,8 @@ func (n *Node) serveReadIndex(_ context.Context, peer string, payload []byte, re
 	switch len(payload) {
 	case 1:
 	case 1 + 8:
-		if index, ok := n.reads.vouched(peer, binary.BigEndian.Uint64(payload[1:])); ok {
-			n.metrics.readVouched.Inc()
+		if index, ok := n.reads.confirmedByFollower(peer, binary.BigEndian.Uint64(payload[1:])); ok {
+			n.metrics.readConfirmedByFollower.Inc()
 			respond(binary.BigEndian.AppendUint64(nil, index), nil)
 			return
 		}
@@ -237,10 +237,10 @@ func (n *Node) serveReadIndex(_ context.Context, peer string, payload []byte, re
 	})
 }
 
-// vouched returns the commit index if the requesting peer and this node form a majority, and the
+// confirmedByFollower returns the commit index if the requesting peer and this node form a majority, and the
 // peer was in term after its readers arrived. A round would prove no more, so with three voters the
 // leader needs no calls at all.
-func (r *readIndexes) vouched(peer string, term uint64) (uint64, bool) {
+func (r *readIndexes) confirmedByFollower(peer string, term uint64) (uint64, bool) {
 	m := r.node.mark()
 	if m.term == 0 || m.term != term {
 		return 0, false

@@ -39,7 +39,7 @@ func (n *Node) askLeaderOnce(ctx context.Context, kind frameType, payload []byte
 		if leader == "" || string(leader) == n.id.serverID {
 			return nil, errNoLeader
 		}
-		return n.client.call(ctx, string(leader), laneQuick, kind, payload)
+		return n.client.call(ctx, string(leader), trafficQuick, kind, payload)
 	}
 	switch kind {
 	case frameHealth:
@@ -152,7 +152,7 @@ func (n *Node) askToLeave(ctx context.Context, id string, force bool) error {
 	if force {
 		payload[0] = 1
 	}
-	b, err := n.client.call(ctx, id, laneQuick, frameLeave, payload)
+	b, err := n.client.call(ctx, id, trafficQuick, frameLeave, payload)
 	if err != nil {
 		return unavailable(err, "server %s did not confirm that it leaves", id)
 	}

@@ -54,7 +54,7 @@ func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byt
 		}
 		return nil
 	})
-	c.Take(leader)()
+	c.PrepareCrash(leader)()
 	for _, i := range c.Up() {
 		if at := c.Node(i).Status().AppliedIndex; at >= raisedTo {
 			t.Errorf("node %d followed to index %d before the leader was gone", i, at)

@@ -206,7 +206,7 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 	c := testcluster.New(t, 3, noAlarms, calm) // a leader that loses its lease during the raise stops
 	leader := c.Leader(t)
 	node := c.Node((leader + 1) % 3)
-	crash := c.Take(leader)
+	crash := c.PrepareCrash(leader)
 	var once sync.Once
 	var crashed sync.WaitGroup
 	_, result, err := backup.Restore(t.Context(), node, bytes.NewReader(file), backup.RestoreOptions{Staged: func(int64) {

@@ -22,14 +22,14 @@ const (
 	redialMax = time.Second
 )
 
-// lane separates large calls from calls that must be quick. Each lane has its own connection, so
+// trafficClass separates large calls from calls that must be quick. Each lane has its own connection, so
 // that a read index never queues behind a megabyte.
-type lane int
+type trafficClass int
 
 const (
-	laneBulk lane = iota
-	laneQuick
-	lanes
+	trafficBulk trafficClass = iota
+	trafficQuick
+	trafficClasses
 )
 
 // rpcClient makes calls to peers over few shared connections: one per peer and
@@ -47,8 +47,8 @@ type rpcClient struct {
 }
 
 type linkKey struct {
-	peer string
-	lane lane
+	peer  string
+	class trafficClass
 }
 
 func newRPCClient(m *mux, addr func(string) string, limit int, timeout time.Duration) *rpcClient {
@@ -100,7 +100,7 @@ func (c *call) fail(err error) {
 // call makes one call. It returns a *remoteError if the peer responded with an error, and an error
 // that wraps errNotSent if the request was certainly not sent. After any other error, the peer may
 // have acted on the request.
-func (rc *rpcClient) call(ctx context.Context, peer string, ln lane, kind frameType, payload []byte) ([]byte, error) {
+func (rc *rpcClient) call(ctx context.Context, peer string, ln trafficClass, kind frameType, payload []byte) ([]byte, error) {
 	c := rc.start(peer, ln, kind, payload, nil)
 	select {
 	case <-c.done:
@@ -114,7 +114,7 @@ func (rc *rpcClient) call(ctx context.Context, peer string, ln lane, kind frameT
 // start begins a call. When the call has finished, its done channel closes and it is sent to
 // notify, unless that is nil. notify must have buffer space for every call that uses it. The owner
 // must fail a call that it no longer waits for.
-func (rc *rpcClient) start(peer string, ln lane, kind frameType, payload []byte, notify chan<- *call) *call {
+func (rc *rpcClient) start(peer string, ln trafficClass, kind frameType, payload []byte, notify chan<- *call) *call {
 	c := &call{kind: kind, payload: payload, done: make(chan struct{}), notify: notify}
 	l := rc.link(peer, ln)
 	if l == nil {
@@ -128,7 +128,7 @@ func (rc *rpcClient) start(peer string, ln lane, kind frameType, payload []byte,
 }
 
 // link returns the peer's link, with a goroutine behind it.
-func (rc *rpcClient) link(peer string, ln lane) *link {
+func (rc *rpcClient) link(peer string, ln trafficClass) *link {
 	key := linkKey{peer, ln}
 	rc.mu.Lock()
 	defer rc.mu.Unlock()

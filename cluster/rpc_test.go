@@ -78,14 +78,14 @@ func TestRPCManyInFlight(t *testing.T) {
 	for i := range 500 {
 		wg.Go(func() {
 			want := fmt.Appendf(nil, "call %d", i)
-			got, err := p.client.call(context.Background(), p.server.id.serverID, lane(i%2), echoCall, want)
+			got, err := p.client.call(context.Background(), p.server.id.serverID, trafficClass(i%2), echoCall, want)
 			if err != nil || !bytes.Equal(got, want) {
 				t.Errorf("answer = %q, %v, want %q", got, err, want)
 			}
 		})
 	}
 	wg.Wait()
-	if got, want := p.server.open(), int(lanes); got > want {
+	if got, want := p.server.open(), int(trafficClasses); got > want {
 		t.Errorf("%d connections, want at most %d", got, want)
 	}
 }
@@ -97,14 +97,14 @@ func TestRPCErrors(t *testing.T) {
 	ctx := context.Background()
 
 	t.Run("unknown type", func(t *testing.T) {
-		_, err := p.client.call(ctx, id, laneBulk, 99, nil)
+		_, err := p.client.call(ctx, id, trafficBulk, 99, nil)
 		var remote *remoteError
 		if !errors.As(err, &remote) || remote.code != remoteUnknownType {
 			t.Errorf("error = %v, want code %d", err, remoteUnknownType)
 		}
 	})
 	t.Run("unknown peer is not sent", func(t *testing.T) {
-		_, err := p.client.call(ctx, randomID(), laneBulk, echoCall, nil)
+		_, err := p.client.call(ctx, randomID(), trafficBulk, echoCall, nil)
 		if !errors.Is(err, errNotSent) {
 			t.Errorf("error = %v, want %v", err, errNotSent)
 		}
@@ -112,7 +112,7 @@ func TestRPCErrors(t *testing.T) {
 	t.Run("given up while unanswered may have been done", func(t *testing.T) {
 		waiting, giveUp := context.WithCancel(ctx)
 		go func() { <-p.stuck; giveUp() }() // not before it was sent
-		_, err := p.client.call(waiting, id, laneBulk, stuckCall, nil)
+		_, err := p.client.call(waiting, id, trafficBulk, stuckCall, nil)
 		if err == nil || errors.Is(err, errNotSent) {
 			t.Errorf("error = %v, want one that does not say it was not sent", err)
 		}
@@ -120,7 +120,7 @@ func TestRPCErrors(t *testing.T) {
 	t.Run("slow calls are bounded", func(t *testing.T) {
 		calls := make(chan *call, 3)
 		for range 3 {
-			p.client.start(id, laneBulk, slowCall, nil, calls)
+			p.client.start(id, trafficBulk, slowCall, nil, calls)
 		}
 		c := <-calls
 		var remote *remoteError
@@ -129,11 +129,11 @@ func TestRPCErrors(t *testing.T) {
 		}
 	})
 	t.Run("too large a frame ends the connection", func(t *testing.T) {
-		_, err := p.client.call(ctx, id, laneQuick, echoCall, make([]byte, 1<<17))
+		_, err := p.client.call(ctx, id, trafficQuick, echoCall, make([]byte, 1<<17))
 		if err == nil {
 			t.Error("a frame beyond the limit was answered")
 		}
-		if _, err := p.client.call(ctx, id, laneQuick, echoCall, nil); err != nil {
+		if _, err := p.client.call(ctx, id, trafficQuick, echoCall, nil); err != nil {
 			t.Errorf("call after it: %v", err)
 		}
 	})
@@ -152,7 +152,7 @@ func TestRPCSilentPeer(t *testing.T) {
 	from := newEndpoint(t, "", nil)
 	client := newRPCClient(from.mux, func(string) string { return silent.addr }, 1<<16, 200*time.Millisecond)
 	defer func() { from.shut(); client.close() }()
-	_, err := client.call(context.Background(), silent.id.serverID, laneBulk, echoCall, []byte("x"))
+	_, err := client.call(context.Background(), silent.id.serverID, trafficBulk, echoCall, []byte("x"))
 	if err == nil || errors.Is(err, errNotSent) {
 		t.Errorf("error = %v, want one that does not say it was not sent", err)
 	}
@@ -193,11 +193,11 @@ func testRPCSlowAnswerAfterIdling(t *testing.T) {
 	from := newEndpoint(t, "", func(m *mux) { m.network = network })
 	client := newRPCClient(from.mux, func(string) string { return server.addr }, 1<<16, timeout)
 	defer func() { from.shut(); client.close() }()
-	if _, err := client.call(context.Background(), server.id.serverID, laneBulk, echoCall, []byte("x")); err != nil {
+	if _, err := client.call(context.Background(), server.id.serverID, trafficBulk, echoCall, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	<-time.After(timeout * 7 / 10)
-	if _, err := client.call(context.Background(), server.id.serverID, laneBulk, stuckCall, []byte("y")); err != nil {
+	if _, err := client.call(context.Background(), server.id.serverID, trafficBulk, stuckCall, []byte("y")); err != nil {
 		t.Errorf("slow answer after idling: %v", err)
 	}
 }

@@ -29,17 +29,17 @@ type security struct {
 	role  string
 	files *secretfile.TLS
 	// watched reports when the certificate expires.
-	watched *pki.Watched
+	watched *pki.ExpiryMonitor
 }
 
 func openSecurity(cfg Config, logger *slog.Logger) (*security, error) {
 	if !cfg.Security.UsesCertificates() {
 		return nil, nil
 	}
-	s := &security{step: cfg.Security, role: pki.NodeRole(cfg.Name), files: secretfile.NewTLS(secretfile.TLSConfig{
-		CAFile: cfg.TLS.CAFile, MustTrust: true, CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile, MustIdentify: true,
+	s := &security{step: cfg.Security, role: pki.NodeDNSName(cfg.Name), files: secretfile.NewTLS(secretfile.TLSConfig{
+		CAFile: cfg.TLS.CAFile, RequireCA: true, CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile, RequireClientCert: true,
 	}, logger)}
-	s.watched = &pki.Watched{Files: s.files, Use: pki.Nodes, Logger: logger}
+	s.watched = &pki.ExpiryMonitor{Files: s.files, Use: pki.UseNodes, Logger: logger}
 	state, err := s.files.State()
 	if err == nil {
 		err = s.checkRole(state.Config.Certificates[0].Leaf)

@@ -27,7 +27,7 @@ func newPKI(t *testing.T, cluster string) pki.Folder {
 	if _, err := f.Init(cluster); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Node("n", nil, pki.CertificateLife); err != nil {
+	if err := f.CreateNode("n", nil, pki.CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -37,7 +37,7 @@ func newPKI(t *testing.T, cluster string) pki.Folder {
 func secured(f pki.Folder, cluster string, step config.Security) config.Node {
 	file := func(name string) string { return filepath.Join(f.Path, "n", name) }
 	return config.Node{Name: cluster, Security: step, GossipKeysFile: file(pki.GossipFile), TLS: config.NodeTLS{
-		CertFile: file(pki.NodeCert), KeyFile: file(pki.NodeKey), CAFile: file(pki.AuthorityCert(pki.Nodes)),
+		CertFile: file(pki.NodeCert), KeyFile: file(pki.NodeKey), CAFile: file(pki.AuthorityCertFile(pki.UseNodes)),
 	}}
 }
 
@@ -224,11 +224,11 @@ func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 		caller, called string
 	}{
 		"another authority": {foreign: true, caller: "unknown authority", called: "unknown authority"},
-		"another cluster":   {subject: pki.Subject{Name: "x", Use: pki.Nodes, Cluster: "other"}, caller: "server.shop", called: "server.shop"},
-		"a longer name":     {subject: pki.Subject{Name: "x", Use: pki.Nodes, Cluster: "shop.example"}, caller: "server.shop", called: "server.shop"},
-		"a pattern":         {subject: pki.Subject{Name: "x", Use: pki.Nodes, Cluster: "*"}, caller: "server.shop", called: "server.shop"},
-		"an API":            {subject: pki.Subject{Name: "x", Use: pki.API, Hosts: []string{"pm.example.com"}}, caller: "incompatible key usage", called: "server.shop"},
-		"a client":          {subject: pki.Subject{Name: "server.shop", Use: pki.Clients}, caller: "server.shop", called: "x509"},
+		"another cluster":   {subject: pki.Subject{Name: "x", Use: pki.UseNodes, Cluster: "other"}, caller: "server.shop", called: "server.shop"},
+		"a longer name":     {subject: pki.Subject{Name: "x", Use: pki.UseNodes, Cluster: "shop.example"}, caller: "server.shop", called: "server.shop"},
+		"a pattern":         {subject: pki.Subject{Name: "x", Use: pki.UseNodes, Cluster: "*"}, caller: "server.shop", called: "server.shop"},
+		"an API":            {subject: pki.Subject{Name: "x", Use: pki.UseAPI, Hosts: []string{"pm.example.com"}}, caller: "incompatible key usage", called: "server.shop"},
+		"a client":          {subject: pki.Subject{Name: "server.shop", Use: pki.UseClients}, caller: "server.shop", called: "x509"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -171,7 +171,7 @@ func (n *Node) tellAndAsk(ctx context.Context, id string, heard []byte) (peerSta
 	if id == n.id.serverID {
 		return n.ownStatus(heard), nil
 	}
-	b, err := n.client.call(ctx, id, laneQuick, frameStatus, heard)
+	b, err := n.client.call(ctx, id, trafficQuick, frameStatus, heard)
 	if err != nil {
 		return peerStatus{}, fmt.Errorf("ask for status: %w", err)
 	}

@@ -16,16 +16,16 @@ import (
 // apply it. Without a tracer none of this is called.
 
 // spanOf starts the span for one step of a command. It returns nil if the request is not traced.
-func spanOf(t *tracing.Tracer, command []byte, part tracing.Part) *tracing.Span {
+func spanOf(t *tracing.Tracer, command []byte, part tracing.ChildSpan) *tracing.Span {
 	parent := fsm.PeekTraceParent(command)
 	if parent == "" {
 		return nil
 	}
-	span := t.Part(parent, part)
+	span := t.StartChild(parent, part)
 	key := fsm.PeekKey(command)
 	for prefix, name := range map[string]string{storage.DeploymentPrefix: tracing.Deployment, storage.ClusterPrefix: tracing.Cluster, storage.PackagePrefix: tracing.Package} {
 		if document, ok := strings.CutPrefix(key, prefix); ok {
-			span.Text(name, document)
+			span.SetString(name, document)
 		}
 	}
 	return span
@@ -35,14 +35,14 @@ func spanOf(t *tracing.Tracer, command []byte, part tracing.Part) *tracing.Span 
 // nil if nothing in the pack is traced.
 func (p *proposer) commitSpans(pack []*proposal) (spans []*tracing.Span) {
 	for i, pr := range pack {
-		span := spanOf(p.tracer, pr.data, tracing.Part{Name: "commit"})
+		span := spanOf(p.tracer, pr.data, tracing.ChildSpan{Name: "commit"})
 		if span == nil {
 			continue
 		}
 		if spans == nil {
 			spans = make([]*tracing.Span, len(pack))
 		}
-		span.Number(tracing.Commands, int64(len(pack)))
+		span.SetInt(tracing.Commands, int64(len(pack)))
 		spans[i] = span
 	}
 	return spans
@@ -52,7 +52,7 @@ func (p *proposer) commitSpans(pack []*proposal) (spans []*tracing.Span) {
 func endCommits(spans []*tracing.Span, results []storage.Result, err error) {
 	for i, span := range spans {
 		if err == nil {
-			span.Number(tracing.Index, int64(results[i].Index))
+			span.SetInt(tracing.Index, int64(results[i].Index))
 		}
 		span.End(err)
 	}
@@ -69,8 +69,8 @@ func (n *Node) traceApplied(entries []*raft.Log, begun time.Time) {
 			continue
 		}
 		for command := range fsm.EncodedProposals(entry.Data) {
-			if span := spanOf(n.tracer, command, tracing.Part{Name: "apply", Begun: begun}); span != nil {
-				span.Number(tracing.Index, int64(entry.Index))
+			if span := spanOf(n.tracer, command, tracing.ChildSpan{Name: "apply", StartTime: begun}); span != nil {
+				span.SetInt(tracing.Index, int64(entry.Index))
 				span.End(nil)
 			}
 		}

@@ -25,7 +25,7 @@ func (n *Node) warnings() []string {
 		all = append(all, text)
 	}
 	// With off and observe, the leader already warns about the API.
-	if config.AuthMode(n.cfg.Auth) == config.AuthAuto && !config.Guarded(string(n.cfg.Security), n.cfg.ClusterAddr, n.cfg.GossipAddr) {
+	if config.AuthMode(n.cfg.Auth) == config.AuthAuto && !config.NodePortsProtected(string(n.cfg.Security), n.cfg.ClusterAddr, n.cfg.GossipAddr) {
 		all = append(all, fmt.Sprintf("cluster.security is %s, so whoever reaches the ports between the nodes may do everything: docs/security.md says how to close them", n.cfg.Security))
 	}
 	if n.warn != nil {

@@ -233,7 +233,7 @@ func TestWriteFaultsAtTheStart(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
-	whole := testcluster.StoppedNode(t, c)
+	whole := testcluster.StoppedNodeDir(t, c)
 	for _, site := range []struct {
 		op, path string
 		// without is what is missing beforehand.
@@ -258,7 +258,7 @@ func TestWriteFaultsAtTheStart(t *testing.T) {
 		{op: "rename", path: "fsm/state.db", without: "fsm"},
 	} {
 		t.Run(site.op+" "+filepath.Base(site.path), func(t *testing.T) {
-			dir := testcluster.Copied(t, whole)
+			dir := testcluster.CopyDir(t, whole)
 			c.Config(0).DataDir = dir
 			if site.without != "" {
 				if err := os.RemoveAll(filepath.Join(dir, site.without)); err != nil {
@@ -307,7 +307,7 @@ func TestWriteFaultsAtTheClose(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
-	dir := testcluster.StoppedNode(t, c)
+	dir := testcluster.StoppedNodeDir(t, c)
 	for _, site := range []struct {
 		op, path string
 		// mark is what the boot mark says afterwards; "": that of this boot.

@@ -55,7 +55,7 @@ func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace,
 	}
 	namespace, err := kube.Open(kube.Config{
 		Kubeconfig: access.Kubeconfig, Context: access.Context, Namespace: access.Namespace, Dial: dial,
-		Site: c.site(), GuardImage: cmp.Or(c.Sites, &Sites{}).AgentImage,
+		Site: c.site(), GuardImage: cmp.Or(c.Sites, &SiteAccess{}).AgentImage,
 	})
 	if errors.Is(err, kube.ErrNoCredentials) {
 		return nil, fmt.Errorf("%s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
@@ -63,7 +63,7 @@ func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace,
 	return namespace, err
 }
 
-// wantedFile describes the file that this node lacks.
+// wantedFile returns a message that says where this node expects the missing kubeconfig.
 func (c ClusterConfig) wantedFile() string {
 	if path := c.kubeconfig(); path != "" {
 		return "each node needs a kubeconfig in " + path
@@ -71,15 +71,15 @@ func (c ClusterConfig) wantedFile() string {
 	return "each node needs the setting crm.secrets_dir and, below that folder, a kubeconfig in " + filepath.Join(c.Name, kubeconfigName)
 }
 
-// seekingClient is the client for a cluster with no configured access to Kubernetes. It tries to
+// detectingClient is the client for a cluster with no configured access to Kubernetes. It tries to
 // detect such access on every health check.
-type seekingClient struct {
+type detectingClient struct {
 	*GRPCClient
 	access accessCheck
 }
 
 // Health implements Client.
-func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error) {
+func (c *detectingClient) Health(ctx context.Context) (model.ClusterHealth, error) {
 	health, err := c.GRPCClient.Health(ctx)
 	if err != nil {
 		return health, err
@@ -93,14 +93,15 @@ func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error)
 }
 
 // Close ends the detection, and closes the connections to the CRM.
-func (c *seekingClient) Close() {
+func (c *detectingClient) Close() {
 	c.access.close()
 	c.GRPCClient.Close()
 }
 
-// FoundKubernetes returns the access to Kubernetes that a client has detected, or nil.
-func FoundKubernetes(client Client) *model.ClusterKubernetes {
-	if seeking, is := client.(*seekingClient); is {
+// DetectedKubernetes returns the Kubernetes access that client has detected automatically, or nil if it has detected
+// none.
+func DetectedKubernetes(client Client) *model.ClusterKubernetes {
+	if seeking, is := client.(*detectingClient); is {
 		return seeking.access.newest().found
 	}
 	return nil
@@ -134,7 +135,7 @@ func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) access
 
 // checkRights asks whether the credentials have all permissions. If not, it says how to grant them.
 func checkRights(ctx context.Context, cluster string, namespace *kube.Namespace) accessResult {
-	missing, err := namespace.MissingRights(ctx)
+	missing, err := namespace.MissingPermissions(ctx)
 	switch {
 	case err != nil:
 		return accessResult{lack: noChangeInPlace + err.Error(), unknown: errors.Is(err, kube.ErrTemporary)}

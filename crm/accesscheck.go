@@ -11,22 +11,23 @@ import (
 )
 
 const (
-	// accessPatience is how long a probe waits for a check of the access to Kubernetes, so that the
-	// cluster does not appear slow. The check goes on for up to accessTimeout.
-	accessPatience, accessTimeout = time.Second, 30 * time.Second
-	noChangeInPlace               = "units are not changed in place: "
+	// maxAccessCheckWait is how long a health probe waits for the check of the access to Kubernetes. It is short, so
+	// that the cluster does not appear slow. The check itself continues in the background for up to accessTimeout.
+	maxAccessCheckWait, accessTimeout = time.Second, 30 * time.Second
+	noChangeInPlace                   = "units are not changed in place: "
 )
 
 // accessResult is what a check of the access to a cluster's Kubernetes has found.
 type accessResult struct {
-	// found is nil without access, and lack then says what is missing.
+	// found is nil if this node has no access to Kubernetes. In that case, lack says what is missing.
 	found *model.ClusterKubernetes
 	lack  string
 	// unknown means that Kubernetes has not answered, so there may be access after all.
 	unknown bool
 }
 
-// addTo notes the missing access in a cluster's health. Its reason stays if there is a worse problem.
+// addTo reports missing Kubernetes access in a cluster's health. If the cluster is not healthy, the health keeps the
+// reason and message of that worse problem.
 func (a accessResult) addTo(health *model.ClusterHealth) {
 	health.AccessUnknown = a.unknown
 	if a.lack != "" && strings.EqualFold(health.Status, model.ClusterHealthy) {
@@ -34,8 +35,8 @@ func (a accessResult) addTo(health *model.ClusterHealth) {
 	}
 }
 
-// accessCheck runs one check at a time, and lets it outlast the probe that began it. The zero value is
-// ready for use.
+// accessCheck runs one check of the Kubernetes access at a time. A check may continue after the health probe that
+// started it has returned. The zero value is ready for use.
 type accessCheck struct {
 	// mu guards the other fields. last is nil before the first result. done is nil unless a check runs.
 	mu     sync.Mutex
@@ -45,8 +46,8 @@ type accessCheck struct {
 	closed bool
 }
 
-// result starts a check, unless one runs or access was found. It waits briefly, and returns the newest
-// result.
+// result starts a check, unless one is already running or access has been found. It waits briefly for the check, and
+// returns the newest result.
 func (a *accessCheck) result(ctx context.Context, check func(context.Context) accessResult) accessResult {
 	a.mu.Lock()
 	if a.done == nil && !a.closed && (a.last == nil || a.last.found == nil) {
@@ -65,7 +66,7 @@ func (a *accessCheck) result(ctx context.Context, check func(context.Context) ac
 	done := a.done
 	a.mu.Unlock()
 	if done != nil {
-		ctx, cancel := context.WithTimeout(ctx, accessPatience)
+		ctx, cancel := context.WithTimeout(ctx, maxAccessCheckWait)
 		defer cancel()
 		wait.On(ctx, done)
 	}
@@ -81,7 +82,7 @@ func (a *accessCheck) newest() accessResult {
 	return *a.last
 }
 
-// close ends the check that runs, and starts no other.
+// close cancels the running check, waits for it to end, and prevents further checks.
 func (a *accessCheck) close() {
 	a.mu.Lock()
 	done, cancel := a.done, a.cancel

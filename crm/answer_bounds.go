@@ -29,8 +29,8 @@ var (
 	errTooManyParts = fmt.Errorf("answer holds more than %d parts", maxAnswerParts)
 )
 
-// boundsReason returns the reason if err is about a response that exceeds a limit, and ""
-// otherwise. gRPC reduces such errors to text.
+// boundsReason returns the error message of the exceeded limit if err says that a response has too many items or parts,
+// and "" otherwise. It also compares error texts, because gRPC reduces such errors to text.
 func boundsReason(err error) string {
 	for _, bound := range []error{errTooManyItems, errTooManyParts} {
 		if errors.Is(err, bound) || strings.HasSuffix(status.Convert(err).Message(), bound.Error()) {
@@ -135,8 +135,8 @@ func newBoundedCodec() boundedCodec {
 	return boundedCodec{encoding.GetCodecV2(encodingproto.Name)}
 }
 
-// Name implements encoding.CodecV2. The name follows the + in the content type, and the default
-// content type has none.
+// Name implements encoding.CodecV2. gRPC appends a codec's name to the content type after a "+". The empty name keeps
+// the default content type.
 func (boundedCodec) Name() string { return "" }
 
 // Unmarshal implements encoding.CodecV2.

@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// caller holds the logic that the clients of both protocols share: timeouts, concurrency limits,
-// retries of reads, and metrics.
+// caller holds the logic that the HTTP and gRPC clients share: timeouts, concurrency limits, retries of reads, and
+// metrics.
 type caller struct {
 	cluster  string
 	timeout  time.Duration
@@ -25,8 +25,8 @@ type caller struct {
 	// credentials are sent with each call and must not appear in any error.
 	credentials *credentials
 
-	// Slots limit the calls in flight. The dispatcher has its own slots, so that readers cannot
-	// block it. The health probe needs no slot.
+	// leaderSlots and otherSlots are semaphores that limit the calls in flight. The leader's dispatcher has its own
+	// semaphore, so that other readers cannot block it. The health probe uses neither.
 	leaderSlots, otherSlots chan struct{}
 }
 
@@ -55,7 +55,8 @@ func (c *caller) read(ctx context.Context, call string, from Origin, do func(con
 	}
 }
 
-// once runs a call once, in a slot and with the timeout. do returns *CallError.
+// once makes a single attempt of a call, subject to the concurrency limit and the timeout. Any error that do returns
+// must be a *CallError.
 func (c *caller) once(ctx context.Context, call string, from Origin, do func(context.Context) error) (err error) {
 	begin := time.Now()
 	defer func() { c.metrics.observe(call, ClassOf(err), time.Since(begin)) }()
@@ -80,7 +81,7 @@ func (c *caller) canceled(ctx context.Context, err error) error {
 	return &CallError{Cluster: c.cluster, Call: failed.Call, Class: ClassCanceled, Message: "canceled", NotSent: failed.NotSent, Err: failed.Err}
 }
 
-// errNoSlot means that no slot became free within the timeout.
+// errNoSlot means that a call timed out while it waited for the cluster's concurrency limit to admit it.
 var errNoSlot = errors.New("too many calls in flight")
 
 func (c *caller) acquire(ctx context.Context, call string, from Origin) (release func(), err error) {

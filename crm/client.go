@@ -18,8 +18,9 @@ type Client interface {
 	// Deploy asks the CRM to run a unit. If the CRM already runs the unit, it accepts the call and
 	// changes nothing.
 	Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error)
-	// Change gives an existing unit the functions of unit. The unit keeps its id, and its data grid keeps
-	// running. Over gRPC this needs access to Kubernetes. Like Status, it may fail with ClassNotFound.
+	// Change replaces the functions of an existing unit with those of the argument. The unit keeps its id, and its data
+	// grid keeps running. For a gRPC CRM this needs access to Kubernetes. Like Status, Change may fail with
+	// ClassNotFound.
 	Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error
 	// Status returns the state of a unit. It fails with ClassNotFound if the CRM does not know the
 	// unit.
@@ -37,104 +38,115 @@ type Client interface {
 	Topology(ctx context.Context) (model.TopologySnapshot, error)
 }
 
-// Cluster is the way to one cluster. Kubernetes and Pods are nil without access to its Kubernetes.
-type Cluster struct {
+// ClusterAccess holds the clients for one cluster. Kubernetes and Pods are nil if this node has no access to the
+// cluster's Kubernetes API.
+type ClusterAccess struct {
 	CRM        Client
 	Kubernetes Kubernetes
 	Pods       Pods
 }
 
-// Reach returns the way to the cluster of a client.
-func Reach(client Client) Cluster {
-	c := Cluster{CRM: client}
+// AccessOf returns client together with the Kubernetes and Pods interfaces, if client implements them.
+func AccessOf(client Client) ClusterAccess {
+	c := ClusterAccess{CRM: client}
 	c.Kubernetes, _ = client.(Kubernetes)
 	c.Pods, _ = client.(Pods)
 	return c
 }
 
-// Kubernetes is what the leader does in the namespace of a CRM.
+// Kubernetes holds the operations that the leader performs directly in the Kubernetes namespace of a CRM.
 type Kubernetes interface {
-	// SyncUnit looks at a unit, takes the steps that it needs, and returns its phase.
+	// SyncUnit reads a unit's Kubernetes resources, takes the steps that they need, such as starting the data grid, and
+	// returns the unit's phase.
 	SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error)
-	// Watch reports changes of the units until ctx ends, the client is closed, or it may have missed one.
-	Watch(ctx context.Context, to kube.Watcher) error
-	// Inspect begins an inspection, which the caller must close. Health then reports the site's obstacles.
+	// Watch reports changes to the units' pods and Deployments. It returns when ctx ends, when the client is closed, or
+	// when the watch may have missed a change.
+	Watch(ctx context.Context, to kube.WatchHandlers) error
+	// Inspect reads the platform's pods and returns an inspection, which the caller must close. Afterward, Health
+	// reports what would keep the site from starting while it is offline.
 	Inspect(ctx context.Context) (*kube.Inspection, error)
-	// Vitals asks the agent of a site for its figures. It needs no CRM.
-	Vitals(ctx context.Context) (kube.Vitals, error)
-	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
-	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
+	// SiteVitals asks a site's agent for its measurements of the site. It works even if the CRM is down.
+	SiteVitals(ctx context.Context) (kube.Vitals, error)
+	// CacheModules asks a site's agent to download the WebAssembly modules of a unit, and fails with ClassPending until
+	// the agent has them. It then returns the unit with module URLs that point to the agent. For a cluster without an
+	// agent it does nothing.
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)
 	// IsUntouched reports whether a unit exists, and nothing has begun to stop its data grid.
 	IsUntouched(ctx context.Context, from Origin, id string) (bool, error)
-	// RequireClaim returns an error if the claim was deleted.
+	// RequireClaim returns an error if the PersistentVolumeClaim with this name was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
-	// MarkClaim records the layout of a volume, and Origin.Owner, on its claim; see Origin.Untried.
+	// MarkClaim records a volume's layout (its path, collections and partitions) and Origin.Owner on the volume's
+	// claim. A later deploy call checks them; see Origin.CheckClaimLayout.
 	MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error
-	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
-	// "".
-	Notes(ctx context.Context, from Origin, class string) ([]Note, error)
-	// RunningFunctions returns a digest of the functions that a unit has in the cluster. DigestFunctions returns
-	// the digest that it would have if it were deployed with the given ones; it sends no request.
+	// UnitNotes returns the Note of each unit of a class (PACKAGE.CLASS), or of all units if class is "".
+	UnitNotes(ctx context.Context, from Origin, class string) ([]Note, error)
+	// RunningFunctions returns a digest of the functions that a unit has in the cluster. DigestFunctions returns the
+	// digest that a unit with the given functions would have, and sends no request.
 	RunningFunctions(ctx context.Context, from Origin, id string) (string, error)
 	DigestFunctions(functions []model.FunctionDeploymentSpec) string
 	// DataGrid opens a reader for the contents of a unit's data grid. The caller must close it.
 	DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error)
 }
 
-// Pods is what users ask of the pods and the volume of a unit.
+// Pods holds the operations on a unit's pods and volume that users can request, such as invoking a method or reading
+// logs.
 type Pods interface {
-	// RunningGrid finds the data grid that serves a unit. Here and in the next two methods, a *model.Error
-	// is about the data grid, and a *CallError about Kubernetes.
+	// RunningGrid finds the data grid that serves a unit. For RunningGrid, Invoke and OpenShard, a *model.Error
+	// describes a problem of the data grid, and a *CallError describes a problem of Kubernetes.
 	RunningGrid(ctx context.Context, id string) (model.RunningGrid, error)
-	// Invoke runs a method, at most once.
+	// Invoke calls a method of a class in a data grid. The method runs at most once.
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 	// OpenShard connects to a shard that the data grid has opened. The caller must close it.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error)
-	// DialGuard is kube.DialGuard.
+	// DialGuard connects to the guard in the data grid's pod, and returns the guard's report. The caller must close the
+	// connection.
 	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 	// LogSources returns the containers of a unit's functions, or of its data grid.
 	LogSources(ctx context.Context, id string, dataGrid bool) ([]kube.LogSource, error)
-	// Log reads lines. cut reports that older lines were dropped because of the size limit.
+	// Log reads the log lines of a container. cut reports that older lines were dropped because of the size limit.
 	Log(ctx context.Context, r kube.LogRequest) (lines []model.LogLine, cut bool, err error)
 	// CountPods counts the pods of a unit's functions, by function key.
 	CountPods(ctx context.Context, id string) (map[string]model.PodCount, error)
-	// RestartFunctions returns once Kubernetes has accepted the restart, and FunctionsRestarted tells how far
-	// it is. Their results name no cluster.
+	// RestartFunctions restarts the pods of a unit's functions, and returns once Kubernetes has accepted the restart.
+	// FunctionsRestarted reports the progress of that restart. Both leave the cluster's name in their result empty.
 	RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error)
 	FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error)
-	// Restart replaces the pod of a data grid on a volume. known is the image from PrepareRestart, or "".
-	Restart(ctx context.Context, from Origin, id, known string) error
+	// RestartDataGrid replaces the pod of a data grid that has a volume. known is the image that PrepareRestart
+	// returned, or "".
+	RestartDataGrid(ctx context.Context, from Origin, id, known string) error
+	// PrepareRestart reports what RestartDataGrid would change, and makes the data grid's machine pull a new image in
+	// advance.
 	PrepareRestart(ctx context.Context, id, known string) (model.RestartPlan, error)
 	// UpgradeAgent takes one step of the upgrade of a site's agent.
 	UpgradeAgent(ctx context.Context, image string, dryRun bool) (model.AgentUpgrade, error)
-	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
-	// for the error. It returns the claim if that is bound or has a source.
+	// CheckVolume checks whether a unit can get its volume, without changing anything. Use NoVolumeReason to interpret
+	// the error. CheckVolume returns the claim if the claim is bound or has a source.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error)
 	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
 	ClaimsForRestore(ctx context.Context, id string) (model.RestoreClaims, error)
-	// Restoration returns the steps of a restore. They take none of the cluster's slots, and return the errors of
-	// package kube.
+	// Restoration returns an object whose methods perform the steps of a restore. They bypass the cluster's concurrency
+	// limit, and return the errors of package kube.
 	Restoration(target kube.RestoreTarget) *kube.Restoration
 }
 
-// Measurer is a Client whose CRM may report the metrics of its units separately from their records.
-type Measurer interface {
+// MetricsClient is a Client whose CRM may report the metrics of its units separately from their records.
+type MetricsClient interface {
 	Client
-	// Figures returns the metrics, keyed by the CRM's unit ids. It fails with ClassNotSupported if
+	// UnitMetrics returns the metrics, keyed by the CRM's unit ids. It fails with ClassNotSupported if
 	// the CRM reports none.
-	Figures(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error)
+	UnitMetrics(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error)
 }
 
-// Note is attached to a unit and names its owner, for readers that have no record of the unit.
+// Note is metadata on the Kubernetes Deployment of a unit's data grid. It names the deployment that owns the unit, so
+// that a control plane without a record of the unit can recognize it.
 type Note = kube.Note
 
 // DataGrid reads the contents of a data grid. It may be queried repeatedly.
 type DataGrid interface {
-	// Shards returns its shards with the number of their objects.
+	// Shards returns the data grid's shards, each with its number of objects.
 	Shards(ctx context.Context) (map[kube.Shard]uint64, error)
-	// Objects returns the objects of a shard whose ids begin with prefix: the first most, or all if
-	// that is 0.
+	// Objects returns the objects of a shard whose ids begin with prefix. The parameter most limits their number; 0
+	// means no limit.
 	Objects(ctx context.Context, of kube.Shard, prefix string, most int) (kube.Objects, error)
 	Close()
 }
@@ -158,10 +170,12 @@ type Origin struct {
 	// later leaders, and changes each time the unit becomes desired or undesired again. It may be
 	// empty.
 	IdempotencyKey string
-	// Untried means that a deploy call brings a deployment to a site whose claim may hold the objects of an earlier
-	// one. The call then fails with ClassPending unless the unit's volume covers the layout that MarkClaim has recorded.
-	Untried bool
-	// Owner is for the claim of a unit. A deploy call fails with ClassPending if that has the objects of another project.
+	// CheckClaimLayout is set if a deploy call brings a deployment to a site whose claim may hold the objects of an
+	// earlier deployment. The call then fails with ClassPending unless the unit's data grid would find all objects in
+	// the layout that MarkClaim has recorded.
+	CheckClaimLayout bool
+	// Owner identifies who owns the unit's claim. A deploy call fails with ClassPending if the claim holds the objects
+	// of another project.
 	Owner kube.ClaimOwner
 }
 
@@ -178,14 +192,14 @@ type RecordFilter struct {
 
 // Names of the calls, as in errors and metrics.
 const (
-	CallHealth   = "health"
-	CallDeploy   = "deploy"
-	CallChange   = "change"
-	CallObjects  = "objects"
-	CallStatus   = "status"
-	CallRecord   = "record"
-	CallRecords  = "records"
-	CallDelete   = "delete"
-	CallTopology = "topology"
-	CallFigures  = "figures"
+	CallHealth      = "health"
+	CallDeploy      = "deploy"
+	CallChange      = "change"
+	CallObjects     = "objects"
+	CallStatus      = "status"
+	CallRecord      = "record"
+	CallRecords     = "records"
+	CallDelete      = "delete"
+	CallTopology    = "topology"
+	CallUnitMetrics = "figures"
 )

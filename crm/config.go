@@ -47,7 +47,7 @@ type ClusterConfig struct {
 	BaseURL string
 	// Protocol is the CRM's protocol; empty means HTTP.
 	Protocol model.ClusterProtocol
-	// Timeout bounds one call, from the wait for a free slot to the last byte.
+	// Timeout limits one call, from the wait for the concurrency limit to the last byte of the response.
 	Timeout time.Duration
 	// RetryAttempts is the total number of attempts for a read. The dispatcher's calls are sent
 	// once, because the dispatcher retries them itself.
@@ -73,10 +73,10 @@ type ClusterConfig struct {
 	// Dialer opens the connections to the CRM and to its Kubernetes. If it is nil, they use the machine's
 	// network.
 	Dialer Dialer
-	// Sites is used in its place if BaseURL is that of a site. If it is nil, no agent is connected.
-	Sites *Sites `json:"-"`
+	// Sites is used instead of Dialer if BaseURL is the URL of a site. If Sites is nil, no agent is connected.
+	Sites *SiteAccess `json:"-"`
 
-	// The rest is for planning, see model.Cluster.
+	// The remaining fields are used for placing deployments; see model.Cluster.
 	Labels           map[string]string
 	Environments     []string
 	Weight, Capacity *uint32
@@ -89,7 +89,7 @@ type KubernetesConfig struct{ Kubeconfig, Context, Namespace string }
 type AuthType string
 
 const (
-	// AuthUnset: a bearer token when one is found, else nothing.
+	// AuthUnset sends a bearer token if one is found, and otherwise no credentials.
 	AuthUnset  AuthType = ""
 	AuthNone   AuthType = "none"
 	AuthBearer AuthType = "bearer"

@@ -104,31 +104,31 @@ func (c *credentials) hide(err error) error {
 			continue
 		}
 		if text := failed.Err.Error(); without(text, secret) != text {
-			failed.Err = &wordedError{failed.Err, without(text, secret)}
+			failed.Err = &redactedError{failed.Err, without(text, secret)}
 		}
 	}
 	return err
 }
 
-// wordedError wraps an error and replaces its text.
-type wordedError struct {
+// redactedError wraps an error and replaces its text.
+type redactedError struct {
 	error
 	text string
 }
 
-func (e *wordedError) Error() string { return e.text }
-func (e *wordedError) Unwrap() error { return e.error }
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.error }
 
-// tellingLength is the length of the shortest prefix of a secret that is masked. Long texts are
-// truncated, so they may contain only a prefix.
-const tellingLength = 8
+// minMaskedPrefix is the length of the shortest prefix of a secret that is masked. Long texts are truncated, so they
+// may contain only a prefix of a secret.
+const minMaskedPrefix = 8
 
 // without masks a secret in text, even if the secret was truncated.
 func without(text, secret string) string {
 	if secret == "" {
 		return text
 	}
-	begin := secret[:min(len(secret), tellingLength)]
+	begin := secret[:min(len(secret), minMaskedPrefix)]
 	var out strings.Builder
 	for {
 		at := strings.Index(text, begin)
@@ -157,7 +157,7 @@ func secretOr(secret Secret, file *secretfile.File) (string, error) {
 	return content.Text(), nil
 }
 
-// lacking adds to err where the missing secret is expected.
+// lacking wraps err with a hint that says where the user should put the missing secret.
 func (c *credentials) lacking(err error, name string) error {
 	if c.dir == "" {
 		return fmt.Errorf("%w: give it in the settings of the cluster, or in a file %s below crm.secrets_dir", err, name)

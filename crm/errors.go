@@ -19,7 +19,7 @@ import (
 type Class string
 
 const (
-	// ClassOK is the class of a call that succeeded, in metrics.
+	// ClassOK is the class of a call that succeeded. Metrics use it as a label.
 	ClassOK Class = "ok"
 	// ClassRetryable: there was no response, or one that asks to retry later. The call may have
 	// taken effect; it is safe to retry.
@@ -76,10 +76,11 @@ func (e *CallError) Unwrap() error { return e.Err }
 // Reason says why a call got no usable answer.
 type Reason string
 
-// The reasons. Each holds over either protocol.
+// These are the values of Reason. They mean the same for HTTP and gRPC.
 const (
 	ReasonTimedOut Reason = "TimedOut"
-	// ReasonNotListening: the machine was reached, or its network says that it can't be.
+	// ReasonNotListening means that the host refused the connection, or that the network reported the host as
+	// unreachable.
 	ReasonNotListening Reason = "NotListening"
 	// ReasonNoCRM: a site's agent says that it can't reach the CRM.
 	ReasonNoCRM Reason = "NoCRM"
@@ -99,8 +100,9 @@ func ReasonOf(err error) Reason {
 	return ""
 }
 
-// NoAccess returns the error of a call that waits for access to the cluster's Kubernetes.
-func NoAccess(cluster, call string) error {
+// NoAccessError returns the error for a call that cannot be made until this node has access to the cluster's
+// Kubernetes.
+func NoAccessError(cluster, call string) error {
 	return &CallError{Cluster: cluster, Call: call, Class: ClassRetryable, Reason: ReasonNoAccess, Message: model.NoAccessText, NotSent: true}
 }
 
@@ -117,10 +119,10 @@ func ClassOf(err error) Class {
 	return ClassRetryable
 }
 
-// Refused reports whether a CRM rejected the request itself, so that it will reject it again. It
+// IsRejection reports whether a CRM rejected the request itself, so that it will reject it again. It
 // returns false if the CRM rejected the caller (credentials can be renewed) or if this node could
 // not send the call. Those failures say nothing about the request, and another node may succeed.
-func Refused(err error) bool {
+func IsRejection(err error) bool {
 	var call *CallError
 	if !errors.As(err, &call) || call.NotSent || call.Class != ClassTerminal && call.Class != ClassNotSupported {
 		return false
@@ -132,15 +134,15 @@ func Refused(err error) bool {
 	return true
 }
 
-// Forbidden reports whether a cluster refused a call for its credentials or rights.
-func Forbidden(err error) bool {
+// IsForbidden reports whether a cluster refused a call for its credentials or rights.
+func IsForbidden(err error) bool {
 	var call *CallError
 	return errors.As(err, &call) && call.Status == http.StatusForbidden
 }
 
-// MayArrive reports whether a failed call may still take effect later: it was sent, and the CRM
+// MayStillTakeEffect reports whether a failed call may still take effect later: it was sent, and the CRM
 // itself did not respond.
-func MayArrive(err error) bool {
+func MayStillTakeEffect(err error) bool {
 	var call *CallError
 	if !errors.As(err, &call) {
 		return true
@@ -155,13 +157,13 @@ func MayArrive(err error) bool {
 // codeStaleTerm is the code with which a CRM refuses a deposed leader.
 const codeStaleTerm = "stale_term"
 
-// missing returns the class of a "not found" response to a call. If the call names no unit, the
-// response means that the call itself is not supported.
+// missing returns the class of a "not found" response to a call. If the call is not about a specific unit, such a
+// response means that the CRM does not support the call.
 func missing(call string) Class {
 	switch call {
 	case CallStatus, CallRecord, CallDelete:
 		return ClassNotFound
-	case CallRecords, CallTopology, CallFigures:
+	case CallRecords, CallTopology, CallUnitMetrics:
 		return ClassNotSupported
 	}
 	return ClassTerminal
@@ -172,8 +174,8 @@ func mandatory(call string) bool {
 	return call == CallDeploy || call == CallStatus || call == CallDelete
 }
 
-// lateText is the message of calls that timed out.
-const lateText = "no answer in time"
+// timeoutMessage is the message of calls that timed out.
+const timeoutMessage = "no answer in time"
 
 // describeTransport describes a connection error without the details that vary between attempts. The order
 // of the cases matters: a timeout while connecting matches two of them.
@@ -205,7 +207,7 @@ func (e *CallError) describeTransport(err error) {
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, http.ErrSchemeMismatch):
 		e.Message = "server does not speak TLS"
 	case late:
-		e.Reason, e.Message, e.NotSent = ReasonTimedOut, lateText, false
+		e.Reason, e.Message, e.NotSent = ReasonTimedOut, timeoutMessage, false
 	case certificateReason(err) != "":
 		e.Message = certificateReason(err)
 	default:

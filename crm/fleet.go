@@ -28,7 +28,7 @@ type Fleet struct {
 	// members is replaced as a whole.
 	members atomic.Pointer[map[string]*member]
 
-	// calls counts the calls of all clients, including former ones.
+	// calls counts the calls of all clients, including clients that have been replaced or removed.
 	calls atomic.Uint64
 
 	mu     sync.Mutex // serializes Sync and Close
@@ -60,7 +60,7 @@ func (m *member) outdated() bool {
 type closingClient interface {
 	Client
 	Close()
-	// countInto adds the client's calls to total. It must be called before the client is used.
+	// countInto makes the client count each of its calls in total. It must be called before the client is used.
 	countInto(total *atomic.Uint64)
 }
 
@@ -182,7 +182,7 @@ func newClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (closin
 			return nil, err
 		}
 		if cfg.Kubernetes == nil {
-			return &seekingClient{GRPCClient: client}, nil
+			return &detectingClient{GRPCClient: client}, nil
 		}
 		platform, err := newPlatformClient(client, cfg, set, logger)
 		if err != nil {

@@ -55,7 +55,7 @@ func TestFleetFollowsClusters(t *testing.T) {
 	}
 	succeed(t, client("a"))
 	succeed(t, client("b"))
-	if _, isGRPC := client("b").(*seekingClient); !isGRPC {
+	if _, isGRPC := client("b").(*detectingClient); !isGRPC {
 		t.Errorf("b: got %T, want *GRPCClient", client("b"))
 	}
 	if got := []int{fleet.Concurrency("a"), fleet.Concurrency("b"), fleet.Concurrency("c")}; !cmp.Equal(got, []int{8, 3, 0}) {
@@ -162,7 +162,7 @@ func TestFleetWithAClusterThatCannotBeUsed(t *testing.T) {
 		}
 		for call, err := range callAll(t.Context(), client) {
 			var failed *CallError
-			if !errors.As(err, &failed) || failed.Class != ClassTerminal || !failed.NotSent || failed.Call != call || failed.Cluster != cluster.Name || MayArrive(err) {
+			if !errors.As(err, &failed) || failed.Class != ClassTerminal || !failed.NotSent || failed.Call != call || failed.Cluster != cluster.Name || MayStillTakeEffect(err) {
 				t.Errorf("%s of %s: got %+v, want terminal, not sent", call, cluster.Name, failed)
 			}
 		}

@@ -48,8 +48,8 @@ func servingFromProto(answer *crmpb.HealthCheckResponse, cluster string, now tim
 	return health
 }
 
-// timeFromProto converts a timestamp. It returns otherwise unless the time is in the years 1 to
-// 9999, the range of RFC 3339.
+// timeFromProto converts a timestamp. If the timestamp is nil or outside the years 1 to 9999, the range of RFC 3339, it
+// returns the fallback argument otherwise.
 func timeFromProto(at *crmpb.Timestamp, otherwise time.Time) time.Time {
 	const first, last = -62135596800, 253402300799
 	if at == nil || at.GetSeconds() < first || at.GetSeconds() > last || at.GetNanos() < 0 || at.GetNanos() > 999_999_999 {
@@ -160,7 +160,8 @@ func filterToProto(filter RecordFilter) *crmpb.ListClassRuntimesRequest {
 	}
 }
 
-// topologyFromProto returns no nil lists or maps, because clients expect all members.
+// topologyFromProto converts a topology. The result has no nil lists or maps, because API clients expect every JSON
+// field to be present.
 func topologyFromProto(answer *crmpb.TopologySnapshot) model.TopologySnapshot {
 	topology := model.TopologySnapshot{Nodes: []model.TopologyNode{}, Edges: []model.TopologyEdge{}}
 	for _, node := range answer.GetNodes() {

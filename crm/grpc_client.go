@@ -66,8 +66,8 @@ func unary[Client, Request, Answer any](
 	}
 }
 
-// checked wraps a method whose response may contain a rejection. judge returns that rejection as an
-// error.
+// checked wraps a method whose response may contain a rejection although the RPC succeeded. The second argument returns
+// that rejection as an error.
 func checked(do method, judge func() error) method {
 	return func(ctx context.Context, conn grpc.ClientConnInterface, options ...grpc.CallOption) error {
 		if err := do(ctx, conn, options...); err != nil {
@@ -178,9 +178,10 @@ func (c *caller) checkClass(unit model.DeploymentUnit) error {
 		"%.80s has %d characters, but the platform creates no data grid for a name longer than %d", class, len(class), maxClassName), nil)
 }
 
-// Change implements Client. The platform's CRM has no such call, so the change waits for access.
+// Change implements Client. The platform's CRM has no call that changes a unit, so Change always returns the error that
+// says that access to Kubernetes is needed.
 func (c *GRPCClient) Change(context.Context, Origin, model.DeploymentUnit) error {
-	return NoAccess(c.cluster, CallChange)
+	return NoAccessError(c.cluster, CallChange)
 }
 
 // Status implements Client. If the response does not show whether the unit is running, Status also

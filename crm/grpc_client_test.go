@@ -166,12 +166,12 @@ func TestGRPCCodes(t *testing.T) {
 			if !errors.As(err, &call) || call.Class != test.want || call.Status != test.http || call.NotSent {
 				t.Fatalf("got %+v, want class %s, status %d, sent", call, test.want, test.http)
 			}
-			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Message, "answered ") && call.Message != lateText {
+			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Message, "answered ") && call.Message != timeoutMessage {
 				t.Errorf("got %+v, want a status call to edge that was answered", call)
 			}
 			// A response that may have come from a proxy proves nothing.
 			proxied := test.http == http.StatusGatewayTimeout || test.http == http.StatusServiceUnavailable
-			if got, want := MayArrive(err), proxied; got != want {
+			if got, want := MayStillTakeEffect(err), proxied; got != want {
 				t.Errorf("may arrive: got %v, want %v", got, want)
 			}
 			if got := len(recorder.seen()); got != 1 {
@@ -422,7 +422,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		t.Parallel()
 		recorder := &grpcRecorder{answer: always(&crmpb.GetDeploymentStatusResponse{Message: proto.String(strings.Repeat("x", 1<<20))}, nil)}
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), func(c *ClusterConfig) { c.MaxResponseBytes = 64 << 10 })
-		if got := ask(t, client); got.Message != "answer exceeds 65536 bytes" || got.Class != ClassRetryable || MayArrive(got) {
+		if got := ask(t, client); got.Message != "answer exceeds 65536 bytes" || got.Class != ClassRetryable || MayStillTakeEffect(got) {
 			t.Errorf("got %+v, want too large, retryable, arrived", got)
 		}
 	})
@@ -455,7 +455,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		}
 		refusing := &grpcRecorder{answer: always(&crmpb.DeployResponse{Status: crmpb.StatusCode_INVALID_REQUEST, DeploymentId: "a\nb"}, nil)}
 		client = newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, refusing), nil)
-		if _, err := client.Deploy(t.Context(), Origin{Term: 1}, testUnit("u1")); !Refused(err) {
+		if _, err := client.Deploy(t.Context(), Origin{Term: 1}, testUnit("u1")); !IsRejection(err) {
 			t.Errorf("with a refusal: got %v, want it", err)
 		}
 	})
@@ -470,7 +470,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), nil)
 		succeed(t, client)                      // so that connecting takes no part of the time
 		client.timeout = 500 * time.Millisecond // nor sending, on a busy machine
-		if got := ask(t, client); got.Message != "no answer in time" || got.NotSent || !MayArrive(got) {
+		if got := ask(t, client); got.Message != "no answer in time" || got.NotSent || !MayStillTakeEffect(got) {
 			t.Errorf("got %+v, want no answer in time, may arrive", got)
 		}
 	})
@@ -503,7 +503,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		stop := serveGRPC(t, listener, nil, recorder)
 		client := newTestGRPCClient(t, "http://"+listener.Addr().String(), nil)
 		go func() { <-begun; stop() }()
-		if got := ask(t, client); got.Class != ClassRetryable || got.NotSent || got.Message != "connection was lost" || !MayArrive(got) {
+		if got := ask(t, client); got.Class != ClassRetryable || got.NotSent || got.Message != "connection was lost" || !MayStillTakeEffect(got) {
 			t.Errorf("got %+v, want connection was lost, may arrive", got)
 		}
 	})

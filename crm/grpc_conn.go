@@ -74,7 +74,7 @@ func (p *grpcPool) take(state *secretfile.TLSState) (conn, idle *grpcConn, err e
 	if p.closed {
 		return nil, nil, errClientClosed
 	}
-	if p.current == nil || p.current.tls != state || p.current.pausing() {
+	if p.current == nil || p.current.tls != state || p.current.isInBackoff() {
 		fresh, err := p.prepare(state)
 		if err != nil {
 			return nil, nil, err
@@ -125,9 +125,9 @@ func closeConn(conn *grpcConn) {
 	}
 }
 
-// pausing reports whether the connection is in backoff, so that calls would fail without trying to
+// isInBackoff reports whether the connection is in backoff, so that calls would fail without trying to
 // connect.
-func (c *grpcConn) pausing() bool {
+func (c *grpcConn) isInBackoff() bool {
 	if c.failed.Load() {
 		return true // the state may lag behind
 	}
@@ -158,7 +158,7 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 	c := &grpcConn{tls: state}
 	transport := insecure.NewCredentials()
 	if state != nil {
-		transport = &notingCredentials{
+		transport = &errorRecordingCredentials{
 			TransportCredentials: grpccredentials.NewTLS(state.Config.Clone()), serverName: state.Config.ServerName, note: c.note,
 		}
 	}
@@ -170,7 +170,8 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
-		// To size its window, gRPC would follow each answer with a ping, which doubles the packets of a probe.
+		// Use static flow-control windows. To size them dynamically, gRPC would follow each response with a ping, which
+		// doubles the packets of a health probe.
 		grpc.WithStaticStreamWindowSize(1<<20), grpc.WithStaticConnWindowSize(1<<20),
 		grpc.WithReadBufferSize(4<<10), // each cluster keeps one, and most answers are small
 		grpc.WithUserAgent(userAgent),
@@ -196,9 +197,9 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 // maxUnitBytes limits the size of one request. It is more than the API accepts in one document.
 const maxUnitBytes = 32 << 20
 
-// notingCredentials secures connections and keeps the handshake error, which gRPC would reduce to
+// errorRecordingCredentials secures connections and keeps the handshake error, which gRPC would reduce to
 // text.
-type notingCredentials struct {
+type errorRecordingCredentials struct {
 	grpccredentials.TransportCredentials
 	// serverName is expected in the certificate. By default gRPC would expect the host.
 	serverName string
@@ -206,37 +207,37 @@ type notingCredentials struct {
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
-func (n *notingCredentials) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, grpccredentials.AuthInfo, error) {
+func (n *errorRecordingCredentials) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, grpccredentials.AuthInfo, error) {
 	conn, info, err := n.TransportCredentials.ClientHandshake(ctx, n.serverName, raw)
 	if err != nil {
 		n.note(err)
 		return nil, nil, err
 	}
-	return &notingConn{Conn: conn, note: n.note}, info, nil
+	return &alertRecordingConn{Conn: conn, note: n.note}, info, nil
 }
 
 // Clone implements credentials.TransportCredentials.
-func (n *notingCredentials) Clone() grpccredentials.TransportCredentials {
-	return &notingCredentials{TransportCredentials: n.TransportCredentials.Clone(), serverName: n.serverName, note: n.note}
+func (n *errorRecordingCredentials) Clone() grpccredentials.TransportCredentials {
+	return &errorRecordingCredentials{TransportCredentials: n.TransportCredentials.Clone(), serverName: n.serverName, note: n.note}
 }
 
 // Info hides the name that is expected in the certificate: gRPC would put it into
 // requests in place of the host.
-func (n *notingCredentials) Info() grpccredentials.ProtocolInfo {
+func (n *errorRecordingCredentials) Info() grpccredentials.ProtocolInfo {
 	info := n.TransportCredentials.Info()
 	info.ServerName = "" //nolint:staticcheck // it is what gRPC still reads
 	return info
 }
 
-// notingConn keeps the alert with which a server rejects us. With TLS 1.3, the alert about a client
+// alertRecordingConn keeps the alert with which a server rejects us. With TLS 1.3, the alert about a client
 // certificate arrives after the client has finished its handshake.
-type notingConn struct {
+type alertRecordingConn struct {
 	net.Conn
 	note func(error)
 }
 
 // Read implements net.Conn.
-func (c *notingConn) Read(into []byte) (int, error) {
+func (c *alertRecordingConn) Read(into []byte) (int, error) {
 	n, err := c.Conn.Read(into)
 	if isAlert(err) {
 		c.note(err)

@@ -25,8 +25,8 @@ type grpcAnswer struct {
 // answered reports whether the error came from the CRM rather than from the transport.
 func (a *grpcAnswer) answered() bool { return len(a.header) > 0 || len(a.trailer) > 0 }
 
-// told returns the response metadata with the given name, or "".
-func (a *grpcAnswer) told(name string) string {
+// metadataValue returns the response metadata with the given name, or "".
+func (a *grpcAnswer) metadataValue(name string) string {
 	for _, from := range []metadata.MD{a.trailer, a.header} {
 		if values := from.Get(name); len(values) > 0 {
 			return values[0]
@@ -65,10 +65,11 @@ var grpcCodes = map[codes.Code]struct {
 // callError converts the error of a failed call into a classified one.
 func (c *GRPCClient) callError(ctx context.Context, call string, err error, answer *grpcAnswer, conn *grpcConn) error {
 	st, _ := status.FromError(err)
-	// The CRM knows our deadline and may cancel the call just before we do.
+	// The CRM knows our deadline, so it may cancel the call just before our own context expires. That counts as a
+	// timeout too.
 	late := st.Code() == codes.DeadlineExceeded && !answer.answered()
 	if late || ctx.Err() != nil && (st.Code() == codes.DeadlineExceeded || st.Code() == codes.Canceled) {
-		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: ReasonTimedOut, Message: lateText, NotSent: !answer.sent(), Err: err}
+		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: ReasonTimedOut, Message: timeoutMessage, NotSent: !answer.sent(), Err: err}
 	}
 	if reason := localReason(st, c.cfg.MaxResponseBytes); reason != "" {
 		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: http.StatusOK, Message: reason, Err: err}
@@ -83,13 +84,13 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 	}
 	var why Reason
 	if st.Code() == codes.DeadlineExceeded {
-		why, reason = ReasonTimedOut, lateText // as above
+		why, reason = ReasonTimedOut, timeoutMessage // as above
 	}
-	return namingTerm(&CallError{
+	return withCRMTerm(&CallError{
 		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Reason: why, Message: reason, Err: err,
 		// Proxies use these codes when they lose the CRM in the middle of a call.
 		relayed: st.Code() == codes.Unavailable || st.Code() == codes.Canceled,
-	}, answer.told(headerTerm))
+	}, answer.metadataValue(headerTerm))
 }
 
 func (c *GRPCClient) classifyCode(call string, st *status.Status) (Class, int) {
@@ -104,7 +105,8 @@ func (c *GRPCClient) classifyCode(call string, st *status.Status) (Class, int) {
 	case class == ClassNotFound:
 		class = missing(call)
 	case class == ClassNotSupported && mandatory(call):
-		// Every CRM implements this call. gRPC proxies return this code for an unknown route.
+		// Every CRM implements this call, so UNIMPLEMENTED probably comes from a gRPC proxy that does not know the
+		// route.
 		class = ClassRetryable
 	case st.Code() == codes.ResourceExhausted && strings.Contains(st.Message(), "larger than max"):
 		class = ClassTerminal // our message is too large for the CRM, and will be again
@@ -124,9 +126,9 @@ func localReason(st *status.Status, limit int64) string {
 	return ""
 }
 
-// reasonNoGRPC is for a connection that was established but never became usable. Another possible
-// cause is a rejected client certificate: under TLS 1.3, the server may close so fast that its
-// alert is lost.
+// reasonNoGRPC is the message for a connection that was established but never became usable. Besides the causes that it
+// names, the server may have rejected our client certificate: under TLS 1.3, it may close the connection so fast that
+// its alert is lost.
 const reasonNoGRPC = "server closed the connection, or does not speak gRPC"
 
 // connectionError returns the error for a call that got no response from the CRM.

@@ -60,8 +60,8 @@ func TestGRPCAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 					t.Errorf("%s: got %+v (%v), want retryable, without a status, sent", call, failed, err)
 					continue
 				}
-				if Refused(err) || !MayArrive(err) {
-					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, Refused(err), MayArrive(err))
+				if IsRejection(err) || !MayStillTakeEffect(err) {
+					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, IsRejection(err), MayStillTakeEffect(err))
 				}
 				contains(t, failed.Message, answered(test.status)+", but the response is not from a CRM")
 			}
@@ -93,8 +93,8 @@ func TestGRPCUnimplementedByCall(t *testing.T) {
 		CallRecord: ClassNotSupported, CallRecords: ClassNotSupported, CallHealth: ClassNotSupported,
 	}
 	for call, err := range askAll(t, client) {
-		if ClassOf(err) != want[call] || Refused(err) != (want[call] == ClassNotSupported) {
-			t.Errorf("%s: got %v, refused %v, want class %s", call, err, Refused(err), want[call])
+		if ClassOf(err) != want[call] || IsRejection(err) != (want[call] == ClassNotSupported) {
+			t.Errorf("%s: got %v, refused %v, want class %s", call, err, IsRejection(err), want[call])
 		}
 	}
 }

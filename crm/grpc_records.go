@@ -80,8 +80,8 @@ func (c *GRPCClient) anyRecord(ctx context.Context, from Origin, id string) (*cr
 // errListed stops a listing once the record is found.
 var errListed = errors.New("listed")
 
-// listedRecord searches all records of the CRM for a unit. These CRMs ignore every filter that
-// would narrow the search.
+// listedRecord searches all records of the CRM for a unit. The platform's CRMs ignore every filter that would narrow
+// the search.
 func (c *GRPCClient) listedRecord(ctx context.Context, from Origin, id string) (*crmpb.ClassRuntimeSummary, error) {
 	var found *crmpb.ClassRuntimeSummary
 	_, err := listRecords(RecordFilter{}, maxRecords, func(page RecordFilter) ([]model.DeploymentRecord, error) {

@@ -41,9 +41,9 @@ func unitState(answer *crmpb.GetDeploymentStatusResponse) (condition, phase stri
 // the same prefix may say the opposite.
 var runningMessages = map[string]bool{"available": true, "running": true}
 
-// idleWords are the first words of messages that mean that a unit is not running although the
+// notRunningWords are the first words of messages that mean that a unit is not running although the
 // status is OK.
-var idleWords = map[string]struct{ condition, phase string }{
+var notRunningWords = map[string]struct{ condition, phase string }{
 	"progressing":  {conditionDeploying, phaseProvisioning},
 	"deploying":    {conditionDeploying, phaseProvisioning},
 	"provisioning": {conditionDeploying, phaseProvisioning},
@@ -64,13 +64,14 @@ func stateFromMessage(message string) (condition, phase string, known bool) {
 	if end := strings.IndexFunc(word, func(r rune) bool { return r < 'a' || r > 'z' }); end >= 0 {
 		word = word[:end]
 	}
-	if state, idle := idleWords[word]; idle {
+	if state, idle := notRunningWords[word]; idle {
 		return state.condition, state.phase, true
 	}
 	return conditionUnknown, phaseUnknown, false
 }
 
-// statusFromProto converts a unit's status. known is as for unitState.
+// statusFromProto converts a unit's status. known is false if the response does not show whether the unit is running;
+// see unitState.
 func statusFromProto(answer *crmpb.GetDeploymentStatusResponse, id string, now time.Time) (status model.CRMStatus, known bool) {
 	condition, phase, known := unitState(answer)
 	return model.CRMStatus{
@@ -98,8 +99,8 @@ func statusFromRecord(status model.CRMStatus, record *crmpb.ClassRuntimeSummary)
 	return status
 }
 
-// recordMessage returns the message of a unit's record. It adds the first function that is not
-// ready and gives a reason.
+// recordMessage returns the message of a unit's record. If a function is not ready and says why, recordMessage appends
+// the key and the explanation of the first such function.
 func recordMessage(state *crmpb.ClassRuntimeStatus) string {
 	texts := []string{state.GetMessage()}
 	for _, function := range state.GetFunctions() {

@@ -30,8 +30,8 @@ func unitToProto(unit model.DeploymentUnit, now time.Time) *crmpb.DeploymentUnit
 	return out
 }
 
-// functionToProto copies the deployment's requirements into each function, because these CRMs read
-// them there.
+// functionToProto converts a function, and copies the deployment's non-functional requirements into it, because the
+// platform's CRMs read them there.
 func functionToProto(function model.FunctionDeploymentSpec, nfr model.NFRRequirements) *crmpb.FunctionDeploymentSpec {
 	return &crmpb.FunctionDeploymentSpec{
 		FunctionKey: function.FunctionKey, Description: function.Description, AvailableLocation: function.AvailableLocation,
@@ -43,7 +43,7 @@ func functionToProto(function model.FunctionDeploymentSpec, nfr model.NFRRequire
 	}
 }
 
-// provisionToProto never returns nil: these CRMs expect the message, even if it is empty.
+// provisionToProto never returns nil, because the platform's CRMs expect the message even if it is empty.
 func provisionToProto(provision *model.ProvisionConfig) *crmpb.ProvisionConfig {
 	if provision == nil {
 		return &crmpb.ProvisionConfig{}
@@ -68,7 +68,7 @@ func bindingToProto(binding model.FunctionBinding) *crmpb.ClassFunctionBinding {
 	}
 }
 
-// accessWord returns an access modifier as these CRMs spell it.
+// accessWord returns an access modifier as the platform's CRMs spell it.
 func accessWord(access model.AccessModifier) string {
 	switch access {
 	case model.AccessInternal:
@@ -138,7 +138,7 @@ func routesToProto(routes map[string]model.FunctionRoute) *crmpb.InvocationRoute
 	}
 	out := &crmpb.InvocationRoutes{FnRoutes: make(map[string]*crmpb.FunctionRoute, len(routes))}
 	for name, route := range routes {
-		// The CRM fills in the URL of what it runs.
+		// The route has no URL, because the CRM fills in the URL of each function that it runs.
 		out.FnRoutes[name] = &crmpb.FunctionRoute{
 			Stateless: &route.Stateless, Standby: proto.Bool(false), FunctionKey: &route.FunctionKey,
 		}

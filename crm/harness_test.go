@@ -75,7 +75,7 @@ func listen(t *testing.T) net.Listener {
 // refusing is a CRM that refuses connections: nobody else can be given its ports.
 func refusing(t *testing.T) *sim.Server {
 	t.Helper()
-	s := sim.StartFor(t, sim.Config{Name: "edge"})
+	s := sim.StartForTest(t, sim.Config{Name: "edge"})
 	s.SetFaults(sim.Faults{Refuse: true})
 	return s
 }

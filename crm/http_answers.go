@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// judge decodes a complete response into into, or returns what is wrong with it. An ingress or
-// proxy may respond in place of a CRM that it cannot reach. Such a response must not count as a
-// rejection of a unit, or make us forget a running one.
-func (c *HTTPClient) judge(call string, status int, body []byte, into any) error {
+// decodeResponse decodes the body of a complete response into the value into, or returns an error that says what is
+// wrong with the response. An ingress or proxy may respond in place of a CRM that it cannot reach. Such a response must
+// not count as a rejection of a unit, or make us forget a running unit.
+func (c *HTTPClient) decodeResponse(call string, status int, body []byte, into any) error {
 	large := int64(len(body)) > c.cfg.MaxResponseBytes
 	if status < 200 || status > 299 {
 		if large {
@@ -74,9 +74,10 @@ func answered(status int) string {
 type refusalBody struct {
 	// text is the message. It is empty if the body is not such an object.
 	text, code string
-	// firm: the text is in "error". Gateways also write bodies with only a "message".
-	firm bool
-	// extra: the body has members that a CRM's error response does not have.
+	// hasErrorField means that the text came from the JSON field "error", as a CRM writes it. Gateways also send bodies
+	// that have only a "message".
+	hasErrorField bool
+	// extra means that the body has JSON fields that a CRM's error response does not have.
 	extra bool
 }
 
@@ -92,7 +93,7 @@ func readRefusal(body []byte) (said refusalBody) {
 		return value
 	}
 	said.text, said.code = Printable(text("error")), text("code")
-	if said.firm = said.text != ""; !said.firm {
+	if said.hasErrorField = said.text != ""; !said.hasErrorField {
 		said.text = Printable(text("message"))
 	}
 	for name := range members {
@@ -111,9 +112,9 @@ func readRefusal(body []byte) (said refusalBody) {
 func (b refusalBody) gone() bool {
 	switch strings.ToLower(b.code) {
 	case "":
-		return b.firm && !b.extra
+		return b.hasErrorField && !b.extra
 	case "not_found", "unit_not_found", "deployment_not_found", "gone":
-		return b.firm
+		return b.hasErrorField
 	}
 	return false
 }
@@ -132,12 +133,12 @@ func classify(call string, status int, said refusalBody) Class {
 	case http.StatusNotFound, http.StatusGone:
 		return classifyMissing(call, said)
 	case http.StatusNotImplemented, http.StatusMethodNotAllowed:
-		if call == CallRecords || said.firm {
+		if call == CallRecords || said.hasErrorField {
 			return ClassNotSupported
 		}
 		return classForeign
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		if said.firm {
+		if said.hasErrorField {
 			return ClassRetryable
 		}
 		return classForeign
@@ -163,7 +164,7 @@ func classifyMissing(call string, said refusalBody) Class {
 	switch {
 	case class == ClassNotSupported:
 		return class
-	case !said.firm, said.code == "" && said.extra:
+	case !said.hasErrorField, said.code == "" && said.extra:
 		return classForeign
 	case class == ClassNotFound && !said.gone():
 		return ClassRetryable // the path is missing, not the unit

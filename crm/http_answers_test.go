@@ -68,8 +68,8 @@ func TestAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 					t.Errorf("%s: got %+v (%v), want retryable, without a status, sent", call, failed, err)
 					continue
 				}
-				if Refused(err) || !MayArrive(err) {
-					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, Refused(err), MayArrive(err))
+				if IsRejection(err) || !MayStillTakeEffect(err) {
+					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, IsRejection(err), MayStillTakeEffect(err))
 				}
 				contains(t, failed.Message, "the response is not from a CRM")
 				contains(t, failed.Message, http.StatusText(test.status))

@@ -156,7 +156,7 @@ func (c *HTTPClient) Delete(ctx context.Context, from Origin, id string) error {
 	return err
 }
 
-// Topology implements Client: there is no such call over HTTP.
+// Topology implements Client. It always fails with ClassNotSupported, because the HTTP contract has no such call.
 func (c *HTTPClient) Topology(context.Context) (model.TopologySnapshot, error) {
 	return model.TopologySnapshot{}, c.notSent(CallTopology, ClassNotSupported, "an HTTP CRM does not report a topology", nil)
 }
@@ -205,7 +205,8 @@ func (c *HTTPClient) send(ctx context.Context, req *request, into any) error {
 	return c.caller.once(ctx, req.call, req.from, func(ctx context.Context) error { return c.exchange(ctx, req, into) })
 }
 
-// exchange sends a call and decodes a success into into, unless that is nil.
+// exchange performs one attempt of a call. It decodes a successful response into the value into, unless that value is
+// nil.
 func (c *HTTPClient) exchange(ctx context.Context, req *request, into any) error {
 	session, err := c.currentSession()
 	if err != nil {
@@ -230,7 +231,7 @@ func (c *HTTPClient) exchange(ctx context.Context, req *request, into any) error
 	if err != nil {
 		return c.transportError(req.call, err)
 	}
-	return namingTerm(c.judge(req.call, response.StatusCode, body, into), response.Header.Get(headerTerm))
+	return withCRMTerm(c.decodeResponse(req.call, response.StatusCode, body, into), response.Header.Get(headerTerm))
 }
 
 // currentSession returns the session for the current TLS material.
@@ -291,9 +292,9 @@ func (c *HTTPClient) newRequest(ctx context.Context, req *request) (*http.Reques
 		headers.Set("Content-Type", "application/json")
 	}
 	for _, h := range req.from.headers() {
-		// Keep the name as it is spelled. If the library sees an Idempotency-Key, it resends a
-		// change when a connection breaks. Only the dispatcher may decide to resend, because it
-		// must know that the first request may still arrive.
+		// Bypass Header.Set, so that the name stays in lower case. If net/http sees the canonical Idempotency-Key, it
+		// resends the request when a connection breaks. Only the dispatcher may decide to resend, because it must know
+		// that the first request may still arrive.
 		headers[h.name] = []string{h.value}
 	}
 	if authorization != "" {

@@ -282,7 +282,7 @@ func TestClientTellsWhatWasNotSent(t *testing.T) {
 	if !errors.As(err, &call) || !call.NotSent || call.Message != "cannot connect: connection refused" || call.Class != ClassRetryable {
 		t.Errorf("got %+v, want cannot connect, retryable, not sent", call)
 	}
-	if MayArrive(err) {
+	if MayStillTakeEffect(err) {
 		t.Error("may arrive: got true, want false")
 	}
 }
@@ -411,7 +411,7 @@ func TestClientSendsChangesOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		changes.Store(0)
-		if err := change(); ClassOf(err) != ClassRetryable || !MayArrive(err) {
+		if err := change(); ClassOf(err) != ClassRetryable || !MayStillTakeEffect(err) {
 			t.Errorf("got %v, want a retryable error whose call may arrive", err)
 		}
 		if got := changes.Load(); got != 1 {
@@ -435,7 +435,7 @@ func TestRefused(t *testing.T) {
 		"settings of this node": {&CallError{Class: ClassTerminal, NotSent: true}, false},
 		"other error":           {io.EOF, false},
 	} {
-		if got := Refused(test.err); got != test.want {
+		if got := IsRejection(test.err); got != test.want {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // and replaces it. One that can't be used, or is away for a moment, leaves the client in force.
 func TestFleetFollowsKubeconfig(t *testing.T) {
 	t.Parallel()
-	server := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	server := sim.StartForTest(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 	cfg := DefaultConfig()
 	cfg.SecretsDir = t.TempDir()
 	file := filepath.Join(cfg.SecretsDir, "edge", "kubeconfig")

@@ -8,9 +8,9 @@ const recordPage = 500
 // maxRecords limits a list of all records, so that a CRM with endless pages cannot exhaust memory.
 const maxRecords = 200_000
 
-// listRecords fetches the records that match a filter. With a limit, it returns one page as the CRM
-// sends it. Otherwise it reads page by page, keeps each id once, and stops at most records. Offsets
-// shift if units are created or deleted meanwhile, so callers must expect a record to be missed.
+// listRecords fetches the records that match a filter. If the filter has a limit, it returns one page as the CRM sends
+// it. Otherwise it reads page by page, keeps each id once, and stops when the number of records reaches the parameter
+// most. Offsets shift if units are created or deleted meanwhile, so the result may miss a record.
 func listRecords(filter RecordFilter, most int, ask func(RecordFilter) ([]model.DeploymentRecord, error)) ([]model.DeploymentRecord, error) {
 	if filter.Limit > 0 {
 		page, err := ask(filter)

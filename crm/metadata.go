@@ -46,9 +46,9 @@ func (o Origin) headers() []header {
 	return headers
 }
 
-// namingTerm adds the CRM's highest term to a stale-term error. The CRM returns that term in the
+// withCRMTerm adds the CRM's highest term to a stale-term error. The CRM returns that term in the
 // same header that terms are sent in. A value that is not a number is ignored.
-func namingTerm(err error, told string) error {
+func withCRMTerm(err error, told string) error {
 	if refused, ok := errors.AsType[*CallError](err); ok && refused.Class == ClassFenced {
 		refused.Term, _ = strconv.ParseUint(told, 10, 64)
 		if refused.Term == math.MaxUint64 {

@@ -18,7 +18,7 @@ type clientMetrics struct {
 	set      *metrics.Set
 	cluster  string
 	duration *metrics.PrometheusHistogram
-	// total is shared by the clients of a fleet, and nil outside of one.
+	// total is the call counter that all clients of a Fleet share. It is nil if the client belongs to no Fleet.
 	total *atomic.Uint64
 
 	mu    sync.Mutex
@@ -27,7 +27,7 @@ type clientMetrics struct {
 
 func newClientMetrics(set *metrics.Set, cluster string) *clientMetrics {
 	return &clientMetrics{
-		set: set, cluster: cluster, duration: telemetry.Calls.Histogram(set, durationName(cluster)),
+		set: set, cluster: cluster, duration: telemetry.CallBuckets.Histogram(set, durationName(cluster)),
 		calls: map[[2]string]*metrics.Counter{},
 	}
 }
@@ -62,7 +62,7 @@ func (m *clientMetrics) counter(call, class string) *metrics.Counter {
 // forgetMetrics removes the series of a cluster that is gone.
 func forgetMetrics(set *metrics.Set, cluster string) {
 	set.UnregisterMetric(durationName(cluster))
-	for _, call := range []string{CallHealth, CallDeploy, CallChange, CallStatus, CallRecord, CallRecords, CallDelete, CallTopology, CallObjects, CallFigures} {
+	for _, call := range []string{CallHealth, CallDeploy, CallChange, CallStatus, CallRecord, CallRecords, CallDelete, CallTopology, CallObjects, CallUnitMetrics} {
 		for _, class := range []Class{ClassOK, ClassRetryable, ClassTerminal, ClassNotSupported, ClassFenced, ClassNotFound, ClassPending, ClassCanceled} {
 			set.UnregisterMetric(callsName(cluster, call, string(class)))
 		}

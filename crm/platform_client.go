@@ -26,15 +26,15 @@ type platformClient struct {
 	minScale  uint32
 	// site is nil if the cluster is connected directly.
 	site  *tunnel.Site
-	sites *Sites
-	// access is checked until all permissions have been confirmed. After that, a call that lacks one
-	// reports it.
+	sites *SiteAccess
+	// access checks our Kubernetes permissions on each health probe until all of them have been confirmed. If a
+	// permission is revoked later, the call that needs it reports that.
 	access accessCheck
-	// open ends with Close. unwatched means that Kubernetes has denied the last watch.
+	// open is a context that Close cancels. unwatched means that Kubernetes has denied permission for the last watch.
 	open      context.Context
 	close     context.CancelFunc
 	unwatched atomic.Bool
-	// offline is the result of the last inspection of a site, or nil.
+	// offline says whether the site could start while offline, as the last inspection found. It may be nil.
 	offline atomic.Pointer[model.OfflineStart]
 }
 
@@ -79,8 +79,8 @@ func (c *platformClient) countInto(total *atomic.Uint64) {
 	c.caller.countInto(total)
 }
 
-// Deploy implements Client. If permissions allow, it first prepares the objects that the CRM will
-// create for a new unit. A unit with secrets or a volume is deployed only once it is prepared.
+// Deploy implements Client. If permissions allow, it first prepares the Kubernetes resources that the CRM will create
+// for a new unit. A unit with secrets or a volume is deployed only after that preparation has succeeded.
 func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
@@ -99,7 +99,7 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		if err := c.prepareSecrets(ctx, &unit); err != nil {
 			return err
 		}
-		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.ODGM, unit.Functions...); unit.ODGM.HasLimits() || !errors.Is(err, kube.ErrForbidden) {
+		if err := c.namespace.PrepareGrid(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.ODGM, unit.Functions...); unit.ODGM.HasLimits() || !errors.Is(err, kube.ErrForbidden) {
 			return err
 		}
 		return nil
@@ -136,17 +136,18 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 // Delete removes a unit, and succeeds only once its pods are gone. Its data grid keeps serving for
 // half a minute, and anything written to it in that time would be lost.
 func (c *platformClient) Delete(ctx context.Context, from Origin, id string) error {
-	err := c.untilGone(ctx, from, id, c.namespace.Retire, "its data grid is stopping")
+	err := c.untilGone(ctx, from, id, c.namespace.StopGrid, "its data grid is stopping")
 	if err == nil {
 		err = c.closingClient.Delete(ctx, from, id)
 	}
 	if err != nil {
 		return err
 	}
-	return c.untilGone(ctx, from, id, c.namespace.Finish, "its pods are stopping")
+	return c.untilGone(ctx, from, id, c.namespace.FinishDeletion, "its pods are stopping")
 }
 
-// untilGone takes one step of a deletion. It fails with ClassPending and the message while pods are left.
+// untilGone calls stop to take one step of a deletion. While pods are left, it fails with ClassPending and the given
+// message.
 func (c *platformClient) untilGone(ctx context.Context, from Origin, id string, stop func(context.Context, string) (bool, error), message string) error {
 	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error {
 		switch gone, err := stop(ctx, id); {
@@ -159,8 +160,8 @@ func (c *platformClient) untilGone(ctx context.Context, from Origin, id string, 
 	})
 }
 
-// Notes implements Kubernetes.
-func (c *platformClient) Notes(ctx context.Context, from Origin, class string) ([]Note, error) {
+// UnitNotes implements Kubernetes.
+func (c *platformClient) UnitNotes(ctx context.Context, from Origin, class string) ([]Note, error) {
 	return askNamespace(ctx, c, CallRecords, from, class, c.namespace.Notes)
 }
 
@@ -180,7 +181,7 @@ func (c *platformClient) IsUntouched(ctx context.Context, from Origin, id string
 
 // DigestFunctions implements Kubernetes.
 func (c *platformClient) DigestFunctions(functions []model.FunctionDeploymentSpec) string {
-	return kube.Digest(withMinScale(functions, c.minScale))
+	return kube.FunctionsDigest(withMinScale(functions, c.minScale))
 }
 
 // DataGrid implements Kubernetes.
@@ -188,7 +189,8 @@ func (c *platformClient) DataGrid(ctx context.Context, from Origin, id string) (
 	return askNamespace(ctx, c, CallObjects, from, id, c.namespace.DataGrid)
 }
 
-// inNamespace makes requests to Kubernetes as one call to the cluster.
+// inNamespace runs do, which makes requests to Kubernetes. Together they count as one call to the cluster for the
+// timeout, the concurrency limit and the metrics.
 func (c *platformClient) inNamespace(ctx context.Context, call string, from Origin, do func(context.Context) error) error {
 	return c.once(ctx, call, from, func(ctx context.Context) error { return c.explain(call, do(ctx)) })
 }

@@ -44,7 +44,7 @@ func TestRestartDeletesEvictedPods(t *testing.T) {
 		}
 		return true
 	})
-	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u", "") }))
+	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.RestartDataGrid(ctx, fromCart, "u", "") }))
 	s.intercept(nil)
 	s.runs(unit)
 	mu.Lock()

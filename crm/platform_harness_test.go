@@ -86,8 +86,8 @@ func withOneLeader(t *testing.T, look, pause time.Duration, test func(s *site)) 
 func newSiteOn(t *testing.T, look time.Duration, network sim.Network, serve func(http.Handler) string) *site {
 	t.Helper()
 	s := &site{t: t, now: time.Now().Add(24 * time.Hour), cfg: DefaultConfig()}
-	s.platform = sim.NewPlatform(sim.PlatformConfig{Now: s.time, Delays: sim.PlatformDelays{Look: look}})
-	s.Server = sim.StartFor(t, sim.Config{Name: "edge", Now: s.time, Platform: s.platform, Network: network})
+	s.platform = sim.NewPlatform(sim.PlatformConfig{Now: s.time, Delays: sim.PlatformDelays{FirstReconcile: look}})
+	s.Server = sim.StartForTest(t, sim.Config{Name: "edge", Now: s.time, Platform: s.platform, Network: network})
 	s.cfg.SecretsDir = t.TempDir()
 	dir := filepath.Join(s.cfg.SecretsDir, "edge")
 	s.must(os.Mkdir(dir, 0o700))

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 )
 
-// Inspect implements Kubernetes. It takes none of the cluster's slots.
+// Inspect implements Kubernetes. It bypasses the cluster's concurrency limit.
 func (c *platformClient) Inspect(ctx context.Context) (*kube.Inspection, error) {
 	inspection, err := c.namespace.Inspect(ctx)
 	if err != nil {

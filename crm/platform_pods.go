@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// These calls take none of the cluster's slots, and are not counted in its metrics: a method that hangs, or a
-// container without a log, is not a failure of its cluster. The constants name them in errors.
+// Method invocations and log reads bypass the cluster's concurrency limit, and are not counted in its metrics: a method
+// that hangs, or a container without a log, is not a failure of the cluster. These constants name the two calls in
+// errors.
 const callInvoke, callLogs = "invoke", "logs"
 
 // RunningGrid implements Pods.
@@ -56,7 +57,7 @@ func (c *platformClient) LogSources(ctx context.Context, id string, dataGrid boo
 // Log implements Pods.
 func (c *platformClient) Log(ctx context.Context, r kube.LogRequest) ([]model.LogLine, bool, error) {
 	lines, cut, err := c.namespace.Log(ctx, r)
-	if kube.LacksRight(err) {
+	if kube.IsMissingPermission(err) {
 		err = &kube.Error{Kind: kube.ErrForbidden, Message: fmt.Sprintf("the right to get pods/log is missing; to grant it, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return lines, cut, c.explain(callLogs, err)
@@ -77,8 +78,8 @@ func (c *platformClient) FunctionsRestarted(ctx context.Context, id string) (mod
 	return askNamespace(ctx, c, CallStatus, Origin{}, id, c.namespace.FunctionsRestarted)
 }
 
-// Restart implements Pods.
-func (c *platformClient) Restart(ctx context.Context, from Origin, id, known string) error {
+// RestartDataGrid implements Pods.
+func (c *platformClient) RestartDataGrid(ctx context.Context, from Origin, id, known string) error {
 	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error { return c.namespace.Restart(ctx, id, known) })
 }
 

@@ -39,7 +39,7 @@ func (s *site) wantSets(deployment string, want ...string) {
 func TestSecretsChangeInPlace(t *testing.T) {
 	t.Parallel()
 	withBothCRMs(t, func(_ *testing.T, s *site) {
-		s.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "private:*", Private: true}, {Image: "*", Boot: sim.Duration(2 * time.Second)}}})
+		s.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "private:*", Private: true}, {Image: "*", BootTime: sim.Duration(2 * time.Second)}}})
 		s.start(cartUnit(v1DB))
 		sets, was := []string{v1DB}, v1DB
 		for _, next := range []string{
@@ -371,7 +371,7 @@ func TestSecretsAfterARestartOfTheDataGrid(t *testing.T) {
 	s.start(unit)
 	s.withoutSecrets("oaas.shop.db")
 	s.deleteDeployments("u")
-	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u", "") }))
+	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.RestartDataGrid(ctx, fromCart, "u", "") }))
 	s.pass(10 * time.Second)
 	s.lacks(unit, "", "oaas.shop.db")
 	s.wantOnly(true, v1DB)
@@ -442,7 +442,7 @@ func TestSecretsNeedTheRightToCreate(t *testing.T) {
 		return r.Method == http.MethodPatch
 	})
 	err := s.deploy(cartUnit(v1DB))
-	if err == nil || Refused(err) || !strings.Contains(err.Error(), "create") || s.Counts()["deploy"] != 0 {
+	if err == nil || IsRejection(err) || !strings.Contains(err.Error(), "create") || s.Counts()["deploy"] != 0 {
 		t.Fatalf("got %v and %d calls of the CRM, want an error that names the right, and no call", err, s.Counts()["deploy"])
 	}
 	s.intercept(nil)
@@ -464,7 +464,7 @@ func TestSecretsAreRefusedOnKnative(t *testing.T) {
 	})
 	for _, unit.SelectedTemplate = range []string{"", "knative"} {
 		err := s.deploy(unit)
-		if !Refused(err) || !strings.Contains(err.Error(), "env_templates") || s.Counts()["deploy"]+uint64(len(s.written())) != 0 {
+		if !IsRejection(err) || !strings.Contains(err.Error(), "env_templates") || s.Counts()["deploy"]+uint64(len(s.written())) != 0 {
 			t.Fatalf("template %q: got %v, want a refusal that names env_templates, and no write", unit.SelectedTemplate, err)
 		}
 	}

@@ -12,17 +12,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Sites is the way to the clusters that have an agent.
-type Sites struct {
-	// Tunnels is tunnel.Site.Through.
+// SiteAccess holds what a client needs to call sites, which are the clusters that connect through an agent.
+type SiteAccess struct {
+	// Tunnels carries an HTTP request to the agent of the cluster that the request names as its host.
 	Tunnels http.RoundTripper
-	// OwnModule returns the id of a module that the control plane stores, and "" for any other URL.
-	OwnModule func(url string) string
+	// StoredModuleID returns the module's id if url points to a WebAssembly module that this control plane stores, and
+	// "" for any other URL.
+	StoredModuleID func(url string) string
 	// AgentImage returns the setting agents.image. The guards of a cluster without an agent run that image.
 	AgentImage func() string
 }
 
-// site returns the way to the cluster's agent, or nil if the cluster is connected directly.
+// site returns the tunnel to the cluster's agent, or nil if the cluster is connected directly.
 func (c ClusterConfig) site() *tunnel.Site {
 	switch {
 	case !model.IsSiteURL(c.BaseURL):
@@ -30,11 +31,11 @@ func (c ClusterConfig) site() *tunnel.Site {
 	case c.Sites == nil:
 		return &tunnel.Site{Cluster: c.Name}
 	}
-	return &tunnel.Site{Cluster: c.Name, Through: c.Sites.Tunnels}
+	return &tunnel.Site{Cluster: c.Name, Transport: c.Sites.Tunnels}
 }
 
-// Vitals implements Kubernetes. It takes none of the cluster's slots.
-func (c *platformClient) Vitals(ctx context.Context) (kube.Vitals, error) {
+// SiteVitals implements Kubernetes. It bypasses the cluster's concurrency limit.
+func (c *platformClient) SiteVitals(ctx context.Context) (kube.Vitals, error) {
 	vitals, err := c.namespace.AskVitals(ctx)
 	return vitals, c.explain("vitals", err)
 }
@@ -65,17 +66,18 @@ func (c *platformClient) CacheModules(ctx context.Context, from Origin, unit mod
 	return unit, err
 }
 
-// ErrModuleUnusable is the cause of an error of CacheModules if the module is to blame, and not the site.
+// ErrModuleUnusable is wrapped by an error of CacheModules if the download failed because of the module itself, and not
+// because of the site.
 var ErrModuleUnusable = errors.New("the module is missing or corrupt")
 
 // cacheModule returns the URL from which the site's data grids get a module.
 func (c *platformClient) cacheModule(ctx context.Context, url string) (string, error) {
-	id := c.sites.OwnModule(url)
+	id := c.sites.StoredModuleID(url)
 	if id == "" {
 		return url, nil
 	}
 	var module tunnel.Module
-	switch err := c.site.Ask(ctx, http.MethodPut, tunnel.ModulesPath+id, nil, &module); {
+	switch err := c.site.DoJSON(ctx, http.MethodPut, tunnel.ModulesPath+id, nil, &module); {
 	case err != nil:
 		return "", c.transportError(CallStatus, err)
 	case module.URL != "":
@@ -87,6 +89,6 @@ func (c *platformClient) cacheModule(ctx context.Context, url string) (string, e
 		}
 		return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent can't fetch module %.12s yet: %s", id, Printable(module.Failure)), cause)
 	}
-	// Each new message is a write, so the progress has steps.
+	// Round the progress down to steps of 10%, because each new message causes a write to the store.
 	return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent fetches module %.12s: %d %%", id, min(max(module.Percent/10, 0), 10)*10), nil)
 }

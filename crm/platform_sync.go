@@ -17,14 +17,15 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.
 	busy := f.Pods.Knative
 	if grid := f.Pods.Grid; err == nil && grid.Guard.Runs {
 		busy = busy || c.site == nil // only an agent tells of a change in a guard's report
-		// A silent guard is no failure of the unit or of its cluster. The next poll asks it again.
+		// A guard that does not answer is not a failure of the unit or of its cluster. The next poll asks the guard
+		// again.
 		if report, err := c.namespace.AskGuard(ctx, grid.Pod); err == nil {
 			f.Guard, f.VolumeID = &report.Disk, report.VolumeID
 		} else {
 			busy = true
 		}
 	}
-	for step := range unitphase.Steps {
+	for step := range unitphase.StepCount {
 		call := CallChange
 		if step == unitphase.VerifyGrid || step == unitphase.VerifyModules {
 			call = CallObjects
@@ -35,24 +36,24 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.
 		}
 	}
 	v := unitphase.Decide(f)
-	v.AtRest = !busy && v.Phase == model.UnitRunning && !v.OldPods
+	v.Stable = !busy && v.Phase == model.UnitRunning && !v.OldPods
 	return v, err
 }
 
-// observe gathers the facts of a unit, and changes nothing.
+// observe reads the state of a unit from Kubernetes into f, and changes nothing in the cluster.
 func (c *platformClient) observe(ctx context.Context, f *unitphase.Facts) (err error) {
 	if f.Wanted.ID == "" {
 		if f.VolumeTaken, err = c.namespace.VolumeTaken(ctx, f.ID); err != nil {
 			return err
 		}
 	}
-	if f.Pods, err = c.namespace.Look(ctx, f.ID, f.Wanted.Functions); err == nil && !f.Pods.Found {
+	if f.Pods, err = c.namespace.ObserveUnit(ctx, f.ID, f.Wanted.Functions); err == nil && !f.Pods.Found {
 		return c.fail(CallStatus, ClassNotFound, "it has no resource of that name", nil)
 	}
 	return err
 }
 
-// take takes one step, and adds its result to the facts.
+// take performs one step that the unit needs, and adds the step's result to f.
 func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitphase.Facts) (err error) {
 	n := c.namespace
 	switch step {
@@ -61,18 +62,18 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	case unitphase.DropCPULimit:
 		f.VolumeObstacle, err = asObstacle(n.DropCPULimit(ctx, &f.Pods, f.Wanted.ODGM))
 	case unitphase.FallBack:
-		f.VolumeObstacle, err = asObstacle(n.FallBack(ctx, &f.Pods, f.Volume()))
+		f.VolumeObstacle, err = asObstacle(n.DowngradeGuard(ctx, &f.Pods, f.Volume()))
 	case unitphase.TakeVolume:
 		f.VolumeObstacle, err = asObstacle(n.TakeVolume(ctx, f.ID, f.Volume()))
 	case unitphase.Begin:
-		err = n.Begin(ctx, &f.Pods, f.Volume(), f.Note.Defaults)
+		err = n.StartGrid(ctx, &f.Pods, f.Volume(), f.Note.Defaults)
 	case unitphase.Restore:
-		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume(), f.Wanted.ODGM)
+		err = n.RecreateMissing(ctx, f.ID, f.Wanted.Functions, f.Volume(), f.Wanted.ODGM)
 	case unitphase.Protect:
 		err = n.Protect(ctx, &f.Pods)
 	case unitphase.WriteNote:
 		if err = n.MarkOwner(ctx, &f.Pods, f.Note); err == nil {
-			err = n.Write(ctx, &f.Pods, f.Note)
+			err = n.WriteNote(ctx, &f.Pods, f.Note)
 		}
 	case unitphase.VerifyGrid:
 		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, &f.Pods, f.Record.Volume)); f.GridObstacle == nil && err == nil {
@@ -80,7 +81,7 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 		}
 	case unitphase.EndTrial:
 		hasPassed, failure := f.GridVerdict()
-		if err = n.EndTrial(ctx, &f.Pods, hasPassed, failure); err != nil {
+		if err = n.ResolveImageTrial(ctx, &f.Pods, hasPassed, failure); err != nil {
 			f.GridObstacle = nil
 			f.VolumeObstacle, err = asObstacle(err)
 		}
@@ -97,7 +98,8 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	return err
 }
 
-// asObstacle tells an error that describes the unit from one of the request.
+// asObstacle separates two kinds of error. An error that describes a problem of the unit is returned as the first
+// result. A failure of the request itself is returned as the second.
 func asObstacle(err error) (*kube.Error, error) {
 	known, is := errors.AsType[*kube.Error](err)
 	if is && (errors.Is(known, kube.ErrNotYet) || errors.Is(known, kube.ErrInvalid) || errors.Is(known, kube.ErrNoVolume)) {

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// NoVolume returns the reason if err means that a cluster provides no volume, and "" otherwise.
-func NoVolume(err error) string {
+// NoVolumeReason returns the reason if err means that a cluster provides no volume, and "" otherwise.
+func NoVolumeReason(err error) string {
 	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
 		return Printable(known.Message)
 	}
@@ -26,7 +26,7 @@ func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit mode
 
 func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) (model.BoundClaim, error) {
 	claim, err := c.namespace.CheckVolume(ctx, unit, found)
-	if kube.LacksRight(err) {
+	if kube.IsMissingPermission(err) {
 		err = &kube.Error{Kind: kube.ErrNoVolume, Message: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
@@ -35,15 +35,16 @@ func (c *platformClient) checkVolume(ctx context.Context, unit *model.Deployment
 	return claim, err
 }
 
-// checkClaim reads the claim of a new unit's volume, which may be nil, and checks it for Origin.Owner and Origin.Untried. It
-// comes first in a deploy call, so a unit that must wait fetches no module and creates nothing in Kubernetes.
+// checkClaim reads the claim of a new unit's volume v, which may be nil, and checks the claim's owner and, with
+// Origin.CheckClaimLayout, its layout. It is the first step of a deploy call, so a unit that must wait downloads no
+// module and creates nothing in Kubernetes.
 func (c *platformClient) checkClaim(ctx context.Context, from Origin, v *model.UnitVolume) (found kube.FoundClaim, _ error) {
 	if v == nil {
 		return found, nil
 	}
 	err := c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
-		found = c.namespace.FindClaim(ctx, v.Claim).For(from.Owner)
-		if err := c.namespace.CheckOwner(found); err != nil || !from.Untried {
+		found = c.namespace.FindClaim(ctx, v.Claim).WithOwner(from.Owner)
+		if err := c.namespace.CheckOwner(found); err != nil || !from.CheckClaimLayout {
 			return err
 		}
 		return found.CheckLayout(*v)
@@ -59,16 +60,17 @@ func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.Deploy
 	if _, err := c.checkVolume(ctx, unit, found); err != nil {
 		return err
 	}
-	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
+	// Ignore a refusal to resize the claim here. VerifyGrid later detects that the claim differs from the request, and
+	// the resulting change call reports the reason.
 	claim, _, err := c.fitClaim(ctx, unit, found)
 	if err != nil {
 		return err
 	}
-	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, claim, unit.ODGM, unit.Functions...)
+	return c.namespace.PrepareGrid(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, claim, unit.ODGM, unit.Functions...)
 }
 
-// fitClaim creates or expands the live claim of a unit, and returns its name. refusal is why the claim cannot get
-// the requested size or storage class. That must not block the unit: it can use the claim as it is.
+// fitClaim creates or expands the claim that a unit currently uses, and returns its name. refusal is why the claim
+// cannot get the requested size or storage class. A refusal must not block the unit, which can use the claim as it is.
 func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) (name string, refusal, err error) {
 	if name, err = c.namespace.EnsureClaim(ctx, unit, found); err != nil {
 		return "", nil, err

@@ -22,15 +22,15 @@ func TestAnotherLayoutComesBeforeTheModules(t *testing.T) {
 		s.must(err)
 		s.must(c.MarkClaim(s.t.Context(), Origin{}, *unit.Volume))
 		s.written()
-		c.site, c.sites = &tunnel.Site{}, &Sites{OwnModule: func(url string) string {
+		c.site, c.sites = &tunnel.Site{}, &SiteAccess{StoredModuleID: func(url string) string {
 			s.t.Errorf("the call wanted to fetch %s", url)
 			return ""
 		}}
 
 		unit.Volume.Partitions = 1
-		_, err = c.Deploy(s.t.Context(), Origin{Untried: true}, unit)
+		_, err = c.Deploy(s.t.Context(), Origin{CheckClaimLayout: true}, unit)
 
-		if writes := s.written(); !errors.Is(err, kube.ErrOtherLayout) || len(writes) > 0 {
+		if writes := s.written(); !errors.Is(err, kube.ErrLayoutMismatch) || len(writes) > 0 {
 			s.t.Errorf("got %v and the writes %q, want another layout and no write", err, writes)
 		}
 	})

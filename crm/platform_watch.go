@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 )
 
-// Watch implements Kubernetes. It takes none of the cluster's slots.
-func (c *platformClient) Watch(ctx context.Context, to kube.Watcher) error {
+// Watch implements Kubernetes. It bypasses the cluster's concurrency limit.
+func (c *platformClient) Watch(ctx context.Context, to kube.WatchHandlers) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.open, cancel)()
@@ -17,7 +17,7 @@ func (c *platformClient) Watch(ctx context.Context, to kube.Watcher) error {
 		began()
 	}
 	err := c.namespace.Watch(ctx, to)
-	if kube.LacksRight(err) {
+	if kube.IsMissingPermission(err) {
 		c.unwatched.Store(true)
 	}
 	return c.explain("watch", err)

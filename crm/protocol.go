@@ -36,18 +36,19 @@ func dialHTTP(dialer Dialer) func(ctx context.Context, network, addr string) (ne
 		if err != nil {
 			return nil, err
 		}
-		return &greeted{Conn: conn}, nil
+		return &http2DetectingConn{Conn: conn}, nil
 	}
 }
 
-// greeted is a connection that inspects the first bytes it receives.
-type greeted struct {
+// http2DetectingConn is a connection whose first Read fails with errHTTP2 if the peer begins with an HTTP/2 settings
+// frame.
+type http2DetectingConn struct {
 	net.Conn
 	begun bool
 }
 
 // Read is called by one goroutine at a time, from the library or from the TLS layer on top.
-func (c *greeted) Read(b []byte) (int, error) {
+func (c *http2DetectingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 && !c.begun {
 		c.begun = true

@@ -57,7 +57,7 @@ func TestHTTPClientRecognisesGRPC(t *testing.T) {
 				CallHealth: healthErr, CallDeploy: deployErr, CallStatus: statusErr, CallRecords: recordsErr,
 				CallDelete: client.Delete(t.Context(), Origin{}, "cart-1"),
 			} {
-				if ReasonOf(err) != ReasonSpeaksGRPC || ClassOf(err) != ClassRetryable || MayArrive(err) {
+				if ReasonOf(err) != ReasonSpeaksGRPC || ClassOf(err) != ClassRetryable || MayStillTakeEffect(err) {
 					t.Errorf("%s: got %v, want that it speaks gRPC and that the call had no effect", call, err)
 				}
 			}

@@ -92,7 +92,7 @@ func TestGRPCClientAgainstSimulator(t *testing.T) {
 // and whatever of its calls the CRM lacks.
 func TestGRPCUnitThatNeverRunsAgainstSimulator(t *testing.T) {
 	t.Parallel()
-	s := sim.StartFor(t, sim.Config{Name: "edge"})
+	s := sim.StartForTest(t, sim.Config{Name: "edge"})
 	client := newTestGRPCClient(t, s.GRPCURL(), nil)
 	if _, err := client.Deploy(t.Context(), Origin{Term: 1}, testUnit("cart-1")); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func newTrust(cfg ClusterConfig, host string, logger *slog.Logger) *secretfile.T
 	t := secretfile.TLSConfig{
 		ServerName: cfg.TLS.ServerName, Insecure: cfg.TLS.Insecure, CAPEM: cfg.TLS.CAPEM,
 		CAFile: cfg.TLS.CAFile, CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile,
-		MustIdentify: cfg.Auth.Type == AuthCertificate,
+		RequireClientCert: cfg.Auth.Type == AuthCertificate,
 	}
 	t.ServerName = cmp.Or(t.ServerName, host)
 	if cfg.SecretsDir != "" {

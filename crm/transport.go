@@ -40,7 +40,7 @@ func newTransport(cfg ClusterConfig, tlsConfig *tls.Config) *http.Transport {
 		TLSClientConfig:     tlsConfig,
 		TLSHandshakeTimeout: connectTimeout(cfg),
 		ForceAttemptHTTP2:   true,
-		// The dispatcher's slots, the slots of other callers, and one for the health probe.
+		// Allow MaxConcurrency connections for the dispatcher, as many for other callers, and one for the health probe.
 		MaxConnsPerHost:        2*cfg.MaxConcurrency + 1,
 		MaxIdleConnsPerHost:    cfg.MaxConcurrency,
 		MaxIdleConns:           cfg.MaxConcurrency,

@@ -46,7 +46,7 @@ func (a *applier) movePackages(c storage.MovePackages) (storage.Result, error) {
 		return a.reject(model.CodeConflict, "nothing was moved to project %q: %s; move them together, or what others need to project %q first",
 			c.Project, someOf(obstacles), model.SharedProject)
 	}
-	rejected, err := a.judgedTogether(func(b *applier) error {
+	rejected, err := a.checkedTogether(func(b *applier) error {
 		for _, name := range moving {
 			if err := b.movePackage(name, to); err != nil {
 				return err

@@ -78,9 +78,9 @@ func (a *applier) judgeGrowth(project string, before, after model.ProjectUsage) 
 	return nil, nil
 }
 
-// judgedTogether makes changes on an overlay, and writes them unless together they grow a project
+// checkedTogether makes changes on an overlay, and writes them unless together they grow a project
 // beyond its limits.
-func (a *applier) judgedTogether(change func(b *applier) error) (*storage.Result, error) {
+func (a *applier) checkedTogether(change func(b *applier) error) (*storage.Result, error) {
 	trial := storage.NewOverlay(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, from: a.from, leads: a.leads, together: true}
 	if err := change(&b); err != nil {

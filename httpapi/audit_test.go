@@ -121,7 +121,7 @@ func TestAuditRefuses(t *testing.T) {
 	var full atomic.Bool
 	l, records := openAudit(t, func(c *audit.Config) {
 		c.OnFull = config.AuditRefuse
-		c.Fault = func(string) error {
+		c.InjectFault = func(string) error {
 			if full.Load() {
 				return syscall.ENOSPC
 			}

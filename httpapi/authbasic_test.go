@@ -50,7 +50,7 @@ func TestTokenAsBasicPassword(t *testing.T) {
 		request.Header.SetMethod(put)
 		request.SetRequestURI("/api/v1/packages/p")
 		request.SetBodyString(`{"name":"p"}`)
-		request.Header.SetContentType(web.ContentJSON)
+		request.Header.SetContentType(web.ContentTypeJSON)
 		request.Header.Set(fasthttp.HeaderAuthorization, tt.authorization)
 		if name, value, ok := strings.Cut(tt.header, ": "); ok {
 			request.Header.Set(name, value)

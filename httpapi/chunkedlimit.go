@@ -8,12 +8,12 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// chunkedLimits remembers the limit of each body that arrives in chunks. When such a body exceeds
-// it, fasthttp erases the request before it reports the error, so the route is no longer known.
-// The address of the header is all that the two calls share.
+// chunkedLimits remembers the size limit of each request body that arrives in chunks. When such a body exceeds its
+// limit, fasthttp erases the request before it reports the error, so the route is no longer known. The address of the
+// header is all that headerReceived and the error handler have in common.
 type chunkedLimits struct {
-	// byHeader maps a weak.Pointer to a header to the limit. fasthttp reuses headers, and does not
-	// say when it is done with one, so an entry lasts as long as its header.
+	// byHeader maps a weak.Pointer to a request header to that request's limit. fasthttp reuses headers, and does not
+	// say when it is done with one, so an entry lasts until its header is garbage collected.
 	byHeader sync.Map
 }
 

@@ -47,7 +47,7 @@ func hungServer(t testing.TB) string {
 // refusedURL is where nobody listens, nor will anybody else.
 func refusedURL(t testing.TB) string {
 	t.Helper()
-	s := sim.StartFor(t, sim.Config{Name: "refused"})
+	s := sim.StartForTest(t, sim.Config{Name: "refused"})
 	s.SetFaults(sim.Faults{Refuse: true})
 	return s.URL()
 }
@@ -160,7 +160,7 @@ func TestClusterLifecycle(t *testing.T) {
 func TestDeletionOfConfiguredClusterWarns(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.Configured = func(cluster string) bool { return cluster == "mine" }
+		d.IsClusterConfigured = func(cluster string) bool { return cluster == "mine" }
 	}})
 	for _, name := range []string{"mine", "other"} {
 		a.must(a.do(call{"PUT", clusters + "/" + name, `{"name":"` + name + `","base_url":"http://crm:1"}`, nil}), 201)
@@ -288,7 +288,7 @@ func TestDeleteClusterWithUnits(t *testing.T) {
 func TestRefresh(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{crmDeadline: crmDeadline})
-	good := sim.StartFor(t, sim.Config{Name: "good-ns", Nodes: 5})
+	good := sim.StartForTest(t, sim.Config{Name: "good-ns", Nodes: 5})
 	a.addCluster("good", good.URL())
 	a.addCluster("hung", hungServer(t))
 	a.addCluster("refused", refusedURL(t))

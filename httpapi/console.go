@@ -34,10 +34,11 @@ type webPage struct {
 	policy string
 }
 
-// console is the page that every server has. consoleAside is the same page for when it is not at /.
+// console is the web console that every server has, as it is served at /. consoleAtSubpath is the same page as it is
+// served at web.ConsolePath.
 var (
-	console      = sync.OnceValue(func() webPage { return newWebPage(indexHTML) })
-	consoleAside = sync.OnceValue(func() webPage {
+	console          = sync.OnceValue(func() webPage { return newWebPage(indexHTML) })
+	consoleAtSubpath = sync.OnceValue(func() webPage {
 		below := `<html data-below="` + strings.TrimSuffix(web.ConsolePath, "/") + `" `
 		return newWebPage(bytes.Replace(indexHTML, []byte("<html "), []byte(below), 1))
 	})
@@ -76,13 +77,13 @@ func hashSource(body []byte, element string) string {
 }
 
 func (s *Server) handleUI(rq web.Request) error {
-	if s.node.Pages != "" {
+	if s.node.StaticDir != "" {
 		return answerPage(rq)
 	}
 	return answerConsole(rq, console())
 }
 
-func (s *Server) handleConsole(rq web.Request) error { return answerConsole(rq, consoleAside()) }
+func (s *Server) handleConsole(rq web.Request) error { return answerConsole(rq, consoleAtSubpath()) }
 
 func answerConsole(rq web.Request, page webPage) error {
 	h := &rq.Ctx.Response.Header
@@ -107,9 +108,9 @@ func answerConsole(rq web.Request, page webPage) error {
 }
 
 func (s *Server) handleOpenAPI(rq web.Request) error {
-	rq.Ctx.SetContentType(web.ContentYAML)
+	rq.Ctx.SetContentType(web.ContentTypeYAML)
 	body := openAPI
-	if prefix := rq.Prefix(); prefix != "" {
+	if prefix := rq.PathPrefix(); prefix != "" {
 		body = bytes.Replace(openAPI, []byte("\n  - url: /\n"), []byte("\n  - url: '"+prefix+"'\n"), 1)
 	}
 	rq.Ctx.Response.SetBodyRaw(body)

@@ -17,22 +17,22 @@ import (
 // from this service's own pages, from pages on the operator's own machine, and from configured
 // origins. Clients other than browsers send no Origin and are not affected.
 type originPolicy struct {
-	// setting is the configured text.
+	// setting is the value of server.cors_allow_origin, for error messages.
 	setting string
 	// reads and writes are true if pages of any origin may read or write.
 	reads, writes bool
-	// named origins may read and write.
+	// named lists the configured origins, which may read and write.
 	named []config.Origin
 }
 
 // newOriginPolicy parses Config.CORSAllowOrigin, which must be valid.
 func newOriginPolicy(setting string) originPolicy {
 	p := originPolicy{setting: setting}
-	for word := range config.OriginWords(setting) {
+	for word := range config.SplitOrigins(setting) {
 		switch word {
 		case config.AnyOrigin:
 			p.reads, p.writes = true, true
-		case config.ReadsFromAny:
+		case config.AnyOriginReadOnly:
 			p.reads = true
 		default:
 			if o, ok := config.ParseOrigin(word); ok {
@@ -46,7 +46,7 @@ func newOriginPolicy(setting string) originPolicy {
 // mayWrite reports whether a page from o may make changes, regardless of the address that the
 // request was sent to.
 func (p *originPolicy) mayWrite(o config.Origin) bool {
-	return p.writes || o.Local() || slices.ContainsFunc(p.named, func(n config.Origin) bool { return n.Text == o.Text })
+	return p.writes || o.IsLocal() || slices.ContainsFunc(p.named, func(n config.Origin) bool { return n.Text == o.Text })
 }
 
 var (
@@ -82,7 +82,7 @@ func (p *originPolicy) checkPage(rq web.Request, from, site string) error {
 		return nil
 	}
 	o, ok := config.ParseOrigin(from)
-	if ok && (p.mayWrite(o) || site == "" && rq.ReachedAs(o)) || p.writes {
+	if ok && (p.mayWrite(o) || site == "" && rq.WasSentTo(o)) || p.writes {
 		return nil
 	}
 	who := "a page of unknown origin"
@@ -118,7 +118,7 @@ const (
 	corsAllowMethods  = "GET, HEAD, POST, PUT, DELETE, OPTIONS"
 	corsReadMethods   = "GET, HEAD, OPTIONS"
 	// corsAllowHeaders lists each header, because * does not cover Authorization, and would cover
-	// the forwarding headers that ReachedAs relies on.
+	// the forwarding headers that WasSentTo relies on.
 	corsAllowHeaders = "Authorization, Content-Type, If-Match, If-None-Match, Idempotency-Key, X-Request-Id"
 )
 
@@ -151,7 +151,7 @@ func allowedHeaders(asked []byte) string {
 	allowed := corsAllowHeaders
 	for name := range bytes.SplitSeq(asked, []byte(",")) {
 		name := strings.ToLower(string(bytes.TrimSpace(name)))
-		if !web.ValidToken([]byte(name), web.MaxNameBytes) || strings.Contains(name, "forward") || name == "x-original-host" {
+		if !web.IsVisibleASCII([]byte(name), web.MaxNameBytes) || strings.Contains(name, "forward") || name == "x-original-host" {
 			continue
 		}
 		allowed += ", " + name

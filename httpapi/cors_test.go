@@ -110,10 +110,10 @@ func TestPreflights(t *testing.T) {
 		want    string
 		methods string
 	}{
-		{"a foreign page writes", config.ReadsFromAny, foreign, "POST", "", ""},
-		{"a foreign page deletes", config.ReadsFromAny, foreign, "DELETE", "", ""},
-		{"a foreign page reads", config.ReadsFromAny, foreign, "GET", "*", "GET, HEAD, OPTIONS"},
-		{"localhost writes", config.ReadsFromAny, "http://localhost:3000", "PUT", "*", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
+		{"a foreign page writes", config.AnyOriginReadOnly, foreign, "POST", "", ""},
+		{"a foreign page deletes", config.AnyOriginReadOnly, foreign, "DELETE", "", ""},
+		{"a foreign page reads", config.AnyOriginReadOnly, foreign, "GET", "*", "GET, HEAD, OPTIONS"},
+		{"localhost writes", config.AnyOriginReadOnly, "http://localhost:3000", "PUT", "*", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
 		{"all may write", "*", foreign, "PUT", "*", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
 		{"a named page writes", "https://a.example,https://b.example", "https://b.example", "PUT", "https://b.example", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
 		{"localhost writes beside a named page", "https://a.example", "http://localhost:3000", "PUT", "http://localhost:3000", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
@@ -149,7 +149,7 @@ func TestPreflights(t *testing.T) {
 func TestAllowedOriginOfAnswers(t *testing.T) {
 	t.Parallel()
 	tests := []struct{ setting, origin, want, vary string }{
-		{config.ReadsFromAny, "https://x.example", "*", ""},
+		{config.AnyOriginReadOnly, "https://x.example", "*", ""},
 		{"*", "", "*", ""},
 		{"https://a.example", "", "https://a.example", "Origin"},
 		{"https://a.example", "https://x.example", "https://a.example", "Origin"},

@@ -31,18 +31,18 @@ func TestQuestionsAboutNodes(t *testing.T) {
 		refused, node string
 		question      diagnosis.Question
 	}{
-		{"POST", level, `{"level":"debug"}`, "", "", diagnosis.Question{About: "log-level", Level: "debug", For: 10 * time.Minute}},
-		{"POST", level, `{"level":"warn","for":"1h","node":"n2"}`, "", "n2", diagnosis.Question{About: "log-level", Level: "warn", For: time.Hour}},
-		{"POST", level, "\ufeff" + `{"level":"default"}` + "\r\n", "", "", diagnosis.Question{About: "log-level", For: 10 * time.Minute}},
+		{"POST", level, `{"level":"debug"}`, "", "", diagnosis.Question{Topic: "log-level", Level: "debug", Duration: 10 * time.Minute}},
+		{"POST", level, `{"level":"warn","for":"1h","node":"n2"}`, "", "n2", diagnosis.Question{Topic: "log-level", Level: "warn", Duration: time.Hour}},
+		{"POST", level, "\ufeff" + `{"level":"default"}` + "\r\n", "", "", diagnosis.Question{Topic: "log-level", Duration: 10 * time.Minute}},
 		{"POST", level, `{"level":"loud"}`, "level", "", diagnosis.Question{}},
 		{"POST", level, ``, "level", "", diagnosis.Question{}},
 		{"POST", level, `{"level":"debug","for":"25h"}`, "for", "", diagnosis.Question{}},
 		{"POST", level, `{"level":"debug","for":"soon"}`, "for", "", diagnosis.Question{}},
 		{"POST", level, `{"level":"debug","forever":true}`, "forever", "", diagnosis.Question{}},
-		{"GET", profiles + "cpu?seconds=30&node=n3", "", "", "n3", diagnosis.Question{About: "profile", Profile: "cpu", For: 30 * time.Second}},
+		{"GET", profiles + "cpu?seconds=30&node=n3", "", "", "n3", diagnosis.Question{Topic: "profile", Profile: "cpu", Duration: 30 * time.Second}},
 		{"GET", profiles + "cmdline", "", "cmdline", "", diagnosis.Question{}},
 		{"GET", profiles + "cpu?seconds=61", "", "seconds", "", diagnosis.Question{}},
-		{"GET", report, "", "", "", diagnosis.Question{About: "report", For: 5 * time.Second}},
+		{"GET", report, "", "", "", diagnosis.Question{Topic: "report", Duration: 5 * time.Second}},
 		{"GET", report + "?seconds=-1", "", "seconds", "", diagnosis.Question{}},
 	} {
 		node, asked = "", diagnosis.Question{}

@@ -133,7 +133,7 @@ func TestConfigValidate(t *testing.T) {
 	if err := DefaultConfig().Validate(); err != nil {
 		t.Errorf("defaults: %v", err)
 	}
-	err := Config{API: config.API{CORSAllowOrigin: "a b"}, DefaultPage: 2, MaxPage: 1}.Validate()
+	err := Config{API: config.API{CORSAllowOrigin: "a b"}, DefaultPageSize: 2, MaxPageSize: 1}.Validate()
 	if err == nil {
 		t.Fatal("the zero config is valid")
 	}
@@ -163,7 +163,7 @@ func TestAppendText(t *testing.T) {
 		{"40404 400 44", true, `"4\u00304\u00304 400 44"`},
 	}
 	for _, tt := range tests {
-		if got := string(web.AppendText(nil, tt.text, tt.hide)); got != tt.want {
+		if got := string(web.AppendJSONString(nil, tt.text, tt.hide)); got != tt.want {
 			t.Errorf("appendText(%q, %v) = %s, want %s", tt.text, tt.hide, got, tt.want)
 		}
 	}

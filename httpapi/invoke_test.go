@@ -119,7 +119,7 @@ func TestPayloadsPassUnchangedAndAreNeverPages(t *testing.T) {
 	t.Parallel()
 	w, _ := newCallers(t)
 	for payload, kind := range map[string]string{
-		`{"a": 1}`: web.ContentJSON, "<script>alert(1)</script>": "application/octet-stream", "\x00\xff\r\n": "application/octet-stream",
+		`{"a": 1}`: web.ContentTypeJSON, "<script>alert(1)</script>": "application/octet-stream", "\x00\xff\r\n": "application/octet-stream",
 	} {
 		got := &w.call("POST", ownEcho, w.admin, nearby, payload).Response
 		if string(got.Body()) != payload || string(got.Header.ContentType()) != kind || string(got.Header.PeekBytes(web.HeaderNoSniff)) != "nosniff" ||

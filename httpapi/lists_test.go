@@ -125,7 +125,7 @@ func (a *api) pages(path string, between func(page int)) (all [][]string) {
 
 func TestPagesAreStable(t *testing.T) {
 	t.Parallel()
-	a := start(t, options{config: func(c *httpapi.Config) { c.MaxPage = 4 }})
+	a := start(t, options{config: func(c *httpapi.Config) { c.MaxPageSize = 4 }})
 	for i := range 10 {
 		a.must(a.putPackage(fmt.Sprintf("p%02d", i*2), "t"), 201)
 	}
@@ -183,7 +183,7 @@ func TestPagesAreStable(t *testing.T) {
 func TestLongListIsStreamed(t *testing.T) {
 	t.Parallel()
 	whole := start(t, options{})
-	parts := start(t, options{config: func(c *httpapi.Config) { c.ListChunkBytes = 700; c.MaxPage = 25 }})
+	parts := start(t, options{config: func(c *httpapi.Config) { c.ListChunkBytes = 700; c.MaxPageSize = 25 }})
 	for i := range 60 {
 		for _, a := range []*api{whole, parts} {
 			a.must(a.putPackage(fmt.Sprintf("p%02d", i), "t"), 201)

@@ -197,7 +197,7 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 		"password": "Basic YWRtaW46YWRtaW4=", "no token": "Bearer", "hash": "Bearer " + identity.HashOf([]byte(admin)).String(),
 	}
 	for _, r := range routes {
-		g.auth.Shares = auth.NewRoom().Shares // forget earlier bad credentials
+		g.auth.CallerUsage = auth.NewHandlers().CallerUsage // forget earlier bad credentials
 		least := leastRole(t, r.Name)
 		check := func(who, authorization string, from net.Addr, want ...int) {
 			t.Helper()
@@ -247,7 +247,7 @@ func TestCVE20233300HiddenIsAsMissing(t *testing.T) {
 				continue
 			}
 			text, _, _ := strings.Cut(string(g.ask(r, "Bearer "+none, nearby).Response.Body()), `"request_id"`)
-			if texts[r.Name] = text; r.Has(web.OneView) && !strings.Contains(text, "does not exist") {
+			if texts[r.Name] = text; r.Has(web.SingleRead) && !strings.Contains(text, "does not exist") {
 				t.Errorf("%s of what is not there: %s", r.Name, text)
 			}
 		}

@@ -45,16 +45,16 @@ func (s *Server) handle(rq web.Request, r *web.ServedRoute) {
 		err = s.auth.Permit(rq, r)
 	}
 	if err == nil {
-		rq.Share, err = s.auth.TakeShare(rq, r)
+		rq.Usage, err = s.auth.Throttle(rq, r)
 	}
 	if err != nil {
 		s.node.WriteError(ctx, rq.ID(), err)
-	} else if err := auth.Intend(rq, r); err != nil {
+	} else if err := auth.AuditIntent(rq, r); err != nil {
 		s.node.WriteError(ctx, rq.ID(), err)
 	} else {
 		rq.Route = r
 		s.run(rq, r.Name, r.Handle)
-		web.Shrink(ctx)
+		web.CompressResponse(ctx)
 	}
 	if s.node.Audit != nil {
 		auth.Audit(rq, r)
@@ -63,14 +63,14 @@ func (s *Server) handle(rq web.Request, r *web.ServedRoute) {
 		endTrace(rq, r)
 	}
 	s.inFlight.Add(-1)
-	rq.Share.Leave()
-	if s.lastAnswers.Load() {
+	rq.Usage.FinishRequest()
+	if s.closeAfterResponse.Load() {
 		ctx.SetConnectionClose()
 	}
-	rq.FlushOld()
+	rq.FlushIfHTTP10()
 	took := time.Since(ctx.Time())
 	r.Metrics.Observe(ctx.Response.StatusCode(), took)
-	nodes.CountAnswer(rq, r, took)
+	nodes.RecordLatency(rq, r, took)
 	if s.node.Logger.Enabled(context.Background(), slog.LevelDebug) {
 		s.node.LoggerFor(ctx).Debug("request", "route", r.Name, "method", string(ctx.Method()), "path", string(ctx.Path()),
 			"status", ctx.Response.StatusCode(), "request_id", rq.ID(), "dur", took)
@@ -99,7 +99,7 @@ func (s *Server) run(rq web.Request, name string, handle web.Handler) {
 // setCommonHeaders sets the headers that every response carries.
 func (s *Server) setCommonHeaders(ctx *fasthttp.RequestCtx) {
 	h := &ctx.Response.Header
-	if id := ctx.Request.Header.PeekBytes(web.HeaderRequestID); web.ValidToken(id, maxRequestIDBytes) {
+	if id := ctx.Request.Header.PeekBytes(web.HeaderRequestID); web.IsVisibleASCII(id, maxRequestIDBytes) {
 		h.SetCanonical(web.HeaderRequestID, id)
 	} else {
 		var id [generatedIDBytes]byte
@@ -129,7 +129,7 @@ func (s *Server) handleMethodNotAllowed(rq web.Request) error {
 }
 
 func (s *Server) handleNoRoute(rq web.Request) error {
-	if s.node.Pages != "" && (rq.Ctx.IsGet() || rq.Ctx.IsHead()) && !bytes.HasPrefix(rq.Ctx.URI().PathOriginal(), []byte("/api/")) {
+	if s.node.StaticDir != "" && (rq.Ctx.IsGet() || rq.Ctx.IsHead()) && !bytes.HasPrefix(rq.Ctx.URI().PathOriginal(), []byte("/api/")) {
 		return answerPage(rq)
 	}
 	return web.NoSuchPath(rq.Ctx.URI().PathOriginal())

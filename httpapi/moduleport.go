@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// modulePort serves the download of modules and nothing else, for data grids, which trust no
-// private certificate authority. It counts its connections apart from those of the API.
+// modulePort is a separate port that serves only the download of WebAssembly modules. It exists for data grids, which
+// trust no private certificate authority. Its connections are counted apart from those of the API.
 type modulePort struct {
 	http  *fasthttp.Server
 	conns conns.Table
@@ -29,12 +29,13 @@ func (p *modulePort) open(s *Server, download *web.ServedRoute) {
 	for _, method := range []string{get, fasthttp.MethodHead} {
 		r.Handle(method, download.Path, s.wrap(download))
 	}
-	r.NotFound = s.wrap(web.Serve(web.Route{Name: "not_found", Handle: func(web.Request) error {
+	r.NotFound = s.wrap(web.NewServedRoute(web.Route{Name: "not_found", Handle: func(web.Request) error {
 		return model.Errorf(model.CodeNotFound, "this port serves only GET %sID; the API has another port", classes.ArtifactPath)
 	}}, s.unrouted))
 	p.http = &fasthttp.Server{
 		Handler: r.Handler, Logger: &libraryLogger{s.node.Logger},
-		// Concurrency: see conns.Table.Wrap. No request here has a body.
+		// Concurrency is unlimited here because conns.Table.Wrap limits the connections. No request on this port has a
+		// body.
 		Concurrency: math.MaxInt32, MaxRequestBodySize: probeRequestBytes, ReadBufferSize: s.node.Config.MaxHeaderBytes,
 		ReadTimeout: s.node.Config.ReadTimeout, WriteTimeout: s.node.Config.WriteTimeout, IdleTimeout: s.node.Config.IdleTimeout,
 		NoDefaultServerHeader: true, NoDefaultContentType: true, DisablePreParseMultipartForm: true,
@@ -53,7 +54,7 @@ func (p *modulePort) open(s *Server, download *web.ServedRoute) {
 // ServeModules is like Serve, but serves only the download of modules.
 func (s *Server) ServeModules(l net.Listener) error {
 	p := &s.modulePort
-	if !p.conns.Listen(l) {
+	if !p.conns.AddListener(l) {
 		return fmt.Errorf("serve modules: %w", errors.Join(web.ErrShutdown, l.Close()))
 	}
 	if err := p.http.Serve(p.conns.Wrap(l, refusedConn)); err != nil {

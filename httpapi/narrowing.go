@@ -6,7 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
-// These are the query parameters with which a caller might try to narrow a write.
+// These are the query parameters with which a caller might try to limit the scope of a write, grouped by what they
+// would limit it to.
 var (
 	toClusters = []string{"cluster", "site", "env", "environment", "targetcluster", "targetenv", "selector", "labelselector", "label", "unit"}
 	toRevision = slices.Concat(toClusters, []string{"revision"})
@@ -16,37 +17,37 @@ var (
 	toProject  = []string{"project"}
 )
 
-// narrowings lists the writes that would act on more than their caller means, or on something else, if they ignored a
-// parameter. Other writes only warn of it: their path or their documents say all that they act on, and programs may
-// send the same parameters with each request.
-var narrowings = map[string]web.Narrowing{
-	"deletePackage":       {Tempting: slices.Concat(toClusters, []string{"deployment"})},
-	"deleteDeployment":    {Tempting: toClusters, Offered: []string{"cluster", "env"}},
-	"rollbackDeployment":  {Tempting: toRevision},
-	"pauseDeployment":     {Tempting: toClusters},
-	"resumeDeployment":    {Tempting: toRevision},
-	"liftWindows":         {Tempting: toRevision},
-	"loseObjects":         {Tempting: toObjects},
-	"restartDeployment":   {Tempting: toFunction, Offered: []string{"cluster"}},
-	"prepareRestart":      {Tempting: toFunction, Offered: []string{"cluster"}},
-	"restartFunctions":    {Tempting: toFunction, Offered: []string{"cluster"}},
-	"invoke":              {Tempting: toObjects, Offered: []string{"cluster", "object", "partition"}},
-	"exportObjects":       {Tempting: toObjects, Offered: []string{"cluster", "prefix"}},
-	"importObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
-	"backUpObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
-	"exportObjectBackup":  {Tempting: toObjects, Offered: []string{"cluster"}},
-	"dismissLoss":         {Tempting: toObjects, Offered: []string{"cluster"}},
-	"restoreObjects":      {Tempting: toObjects, Offered: []string{"cluster", "backup"}},
-	"cancelObjectRestore": {Tempting: toClusters, Offered: []string{"cluster"}},
-	"publishObjects":      {Tempting: toObjects, Offered: []string{"selector"}},
-	"undoPublication":     {Tempting: slices.Concat(toObjects, []string{"version", "revision"}), Offered: []string{"selector"}},
-	"removePublication":   {Tempting: toObjects},
-	"drainCluster":        {Tempting: []string{"deployment", "unit", "node"}},
-	"createGrant":         {Tempting: toProject},
-	"createToken":         {Tempting: toProject},
-	"leaveControlPlane":   {Tempting: toNode},
-	"transferLeader":      {Tempting: toNode},
-	"compactNode":         {Tempting: toNode},
-	"setLogLevel":         {Tempting: toNode},
-	"pruneModules":        {Tempting: toNode},
+// narrowings lists, by route name, the writes that must refuse such a parameter unless they support it. If they ignored
+// the parameter, they would act on more than the caller means, or on something else. Other writes only warn about it:
+// their path or their body says all that they act on, and programs may send the same parameters with each request.
+var narrowings = map[string]web.FilterParameters{
+	"deletePackage":       {Plausible: slices.Concat(toClusters, []string{"deployment"})},
+	"deleteDeployment":    {Plausible: toClusters, Supported: []string{"cluster", "env"}},
+	"rollbackDeployment":  {Plausible: toRevision},
+	"pauseDeployment":     {Plausible: toClusters},
+	"resumeDeployment":    {Plausible: toRevision},
+	"liftWindows":         {Plausible: toRevision},
+	"loseObjects":         {Plausible: toObjects},
+	"restartDeployment":   {Plausible: toFunction, Supported: []string{"cluster"}},
+	"prepareRestart":      {Plausible: toFunction, Supported: []string{"cluster"}},
+	"restartFunctions":    {Plausible: toFunction, Supported: []string{"cluster"}},
+	"invoke":              {Plausible: toObjects, Supported: []string{"cluster", "object", "partition"}},
+	"exportObjects":       {Plausible: toObjects, Supported: []string{"cluster", "prefix"}},
+	"importObjects":       {Plausible: toObjects, Supported: []string{"cluster"}},
+	"backUpObjects":       {Plausible: toObjects, Supported: []string{"cluster"}},
+	"exportObjectBackup":  {Plausible: toObjects, Supported: []string{"cluster"}},
+	"dismissLoss":         {Plausible: toObjects, Supported: []string{"cluster"}},
+	"restoreObjects":      {Plausible: toObjects, Supported: []string{"cluster", "backup"}},
+	"cancelObjectRestore": {Plausible: toClusters, Supported: []string{"cluster"}},
+	"publishObjects":      {Plausible: toObjects, Supported: []string{"selector"}},
+	"undoPublication":     {Plausible: slices.Concat(toObjects, []string{"version", "revision"}), Supported: []string{"selector"}},
+	"removePublication":   {Plausible: toObjects},
+	"drainCluster":        {Plausible: []string{"deployment", "unit", "node"}},
+	"createGrant":         {Plausible: toProject},
+	"createToken":         {Plausible: toProject},
+	"leaveControlPlane":   {Plausible: toNode},
+	"transferLeader":      {Plausible: toNode},
+	"compactNode":         {Plausible: toNode},
+	"setLogLevel":         {Plausible: toNode},
+	"pruneModules":        {Plausible: toNode},
 }

@@ -21,8 +21,8 @@ func withBackups(t *testing.T) func(*Deps) {
 	dir := t.TempDir()
 	return func(d *Deps) {
 		d.ObjectBackups = &backup.Archive{
-			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), Setting: "backup.directory"}}, Store: d.Store, Logger: d.Logger,
-			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
+			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), SettingName: "backup.directory"}}, Store: d.Store, Logger: d.Logger,
+			TempDir: func() (string, error) { return dir, nil }, SpareBytes: func(string) (int64, error) { return 1 << 30, nil },
 		}
 	}
 }

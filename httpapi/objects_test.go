@@ -159,7 +159,7 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 	t.Cleanup(func() {
 		w.stopped()
 		serving.Wait()
-		if open, slots := w.grids.open.Load(), w.classes.InUse(); open != 0 || slots != 0 {
+		if open, slots := w.grids.open.Load(), w.classes.SlotsInUse(); open != 0 || slots != 0 {
 			t.Errorf("%d shards and %d slots or turns are left", open, slots)
 		}
 	})
@@ -349,7 +349,7 @@ func TestObjectsKeepTheirBytesAndAreNeverPages(t *testing.T) {
 		method, path, _ := strings.Cut(request, " ")
 		response := w.start(w.admin, method, path, nil)
 		got, err := io.ReadAll(response.Body)
-		if h := response.Header; err != nil || string(got) != want || h.Get("Content-Security-Policy") != classes.NeverAPage || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Cache-Control") != "no-store" {
+		if h := response.Header; err != nil || string(got) != want || h.Get("Content-Security-Policy") != classes.SandboxCSP || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: got %s, %v with %v", request, got, err, h)
 		}
 	}
@@ -527,11 +527,11 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 
 	// While other requests have all turns, only small objects pass.
 	for i := range grids.LargeObjectsPerNode {
-		other := w.node.Grids.LargeObjects.Turn(fmt.Sprint("project-", i))
-		if err := other.Take(t.Context()); err != nil {
+		other := w.node.Grids.LargeObjects.NewPermit(fmt.Sprint("project-", i))
+		if err := other.Acquire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer other.End()
+		defer other.Release()
 	}
 	w.send(w.admin, "GET", "object?id=o1", "", 200)
 	w.send(w.admin, "POST", "import", fourObjects, 200)

@@ -100,7 +100,7 @@ func (p *Probes) answer(ctx *fasthttp.RequestCtx, status int, v any) {
 		return
 	}
 	ctx.SetStatusCode(status)
-	ctx.SetContentType(web.ContentJSON)
+	ctx.SetContentType(web.ContentTypeJSON)
 	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	ctx.Response.SetBodyRaw(body)
 }

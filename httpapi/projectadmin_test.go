@@ -248,7 +248,7 @@ func TestGrantWhileTheNodesTakeOneBack(t *testing.T) {
 	_, admin := g.issue(model.RoleAdmin, time.Hour)
 	grant := model.Grant{Principal: "corp:ann", Role: model.RoleViewer, Project: model.AllProjects}
 	keep := func(grants ...model.Grant) {
-		if err := identity.Keep(t.Context(), b.Store, 0, grants, nil, time.Now()); err != nil {
+		if err := identity.ReconcileConfigured(t.Context(), b.Store, 0, grants, nil, time.Now()); err != nil {
 			t.Error(err)
 		}
 	}

@@ -66,34 +66,34 @@ func TestOneCallerHasOnePart(t *testing.T) {
 	cfg := g.node.Config
 	cfg.MaxInFlight, cfg.MaxWaiters, cfg.MaxWatchers = 12, 8, 4
 	g.Reconfigure(cfg)
-	mine := g.auth.Shares.Find(greedy.Principal())
+	mine := g.auth.CallerUsage.Find(greedy.Principal())
 	status := func(token string) int {
 		return g.call("GET", "/api/v1/packages", "Bearer "+token, nearby, "").Response.StatusCode()
 	}
-	mine.Handled.Add(2)
+	mine.InFlight.Add(2)
 	if got := status(token); got != 200 {
 		t.Errorf("with 2 of 12 requests: status %d", got)
 	}
-	mine.Handled.Add(1)
+	mine.InFlight.Add(1)
 	if got := status(token); got != 429 {
 		t.Errorf("with 3 of 12 requests: status %d, want 429", got)
 	}
 	if got := status(other); got != 200 {
 		t.Errorf("another caller: status %d", got)
 	}
-	if got := mine.Handled.Load(); got != 3 {
+	if got := mine.InFlight.Load(); got != 3 {
 		t.Errorf("%d places are taken, want 3", got)
 	}
 
-	rq := web.Request{Node: g.node, Share: mine}
+	rq := web.Request{Node: g.node, Usage: mine}
 	for i, want := range []bool{false, false, true} {
-		crowded, leave := rq.Waits()
+		crowded, leave := rq.AcquireWaitSlot()
 		defer leave()
 		if crowded != want {
 			t.Errorf("waiting request %d of one caller: crowded is %v", i+1, crowded)
 		}
 	}
-	crowded, leave := web.Request{Node: g.node, Share: web.NewShare()}.Waits()
+	crowded, leave := web.Request{Node: g.node, Usage: web.NewCallerUsage()}.AcquireWaitSlot()
 	defer leave()
 	if crowded {
 		t.Error("nobody else may wait")
@@ -113,7 +113,7 @@ func TestWrongCredentialsAreBounded(t *testing.T) {
 		if got := status(good); got != 200 {
 			t.Fatalf("status %d", got)
 		}
-		for range web.WrongAtOnce {
+		for range web.BadCredentialBurst {
 			if got := status("wrong"); got != 401 {
 				t.Fatalf("status %d, want 401", got)
 			}
@@ -124,7 +124,7 @@ func TestWrongCredentialsAreBounded(t *testing.T) {
 		if got := status(good); got != 200 {
 			t.Errorf("who is known: status %d", got)
 		}
-		<-time.After(time.Second / web.WrongPerSecond)
+		<-time.After(time.Second / web.BadCredentialRate)
 		if got := status("wrong"); got != 401 {
 			t.Errorf("later: status %d, want 401", got)
 		}

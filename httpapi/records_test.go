@@ -142,7 +142,7 @@ func TestFailedCRMsHaveTheirOwnStatus(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{crmDeadline: crmDeadline})
 	a.broken()
-	field := sim.StartFor(t, sim.Config{Name: "hung-grpc"})
+	field := sim.StartForTest(t, sim.Config{Name: "hung-grpc"})
 	field.SetFaults(sim.Faults{Hang: true})
 	a.must(a.do(call{"POST", clusters, fmt.Sprintf(`{"name":"hung-grpc","base_url":%q,"protocol":"grpc"}`, field.GRPCURL()), nil}), 201)
 	for cluster, want := range map[string]struct {

@@ -15,7 +15,7 @@ func (s *Server) wrap(r *web.ServedRoute) fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) { s.handle(web.Request{Node: s.node, Ctx: ctx}, r) }
 }
 
-// newRouter builds the dispatcher over routes.
+// newRouter builds the handler that dispatches each request to its route.
 func (s *Server) newRouter() fasthttp.RequestHandler {
 	r := router.New()
 	// Existing clients never rely on redirects, and redirecting a write is dangerous.
@@ -25,18 +25,18 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 	for _, row := range s.routes() {
 		rt := web.Route(row)
 		if rt.Verb != access.Read && !rt.Has(web.TakesDryRun|web.PassesQuery) {
-			rt.Handle = web.WithoutDryRun(rt.Handle)
+			rt.Handle = web.RejectDryRun(rt.Handle)
 		}
 		if narrowing, has := narrowings[rt.Name]; has {
-			rt.Handle = narrowing.Refusing(rt.Handle)
+			rt.Handle = narrowing.RejectUnsupported(rt.Handle)
 		}
 		switch {
 		case rt.Verb != access.Read:
-			rt.Handle = s.origins.fromOwnPages(web.Understood(rt.Handle))
-		case rt.Scope == access.Many: // a misspelled filter would match everything
-			rt.Handle = web.Understood(rt.Handle)
+			rt.Handle = s.origins.fromOwnPages(web.WarnUnknownParameters(rt.Handle))
+		case rt.Scope == access.ScopeMany: // a misspelled filter would match everything
+			rt.Handle = web.WarnUnknownParameters(rt.Handle)
 		}
-		served := web.Serve(rt, web.NewRouteMetrics(s.node.Metrics, rt.Name))
+		served := web.NewServedRoute(rt, web.NewRouteMetrics(s.node.Metrics, rt.Name))
 		hot.add(served)
 		if rt.Name == "getArtifact" {
 			s.modulePort.open(s, served)
@@ -48,7 +48,7 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 		}
 	}
 	other := func(name string, handle web.Handler) fasthttp.RequestHandler {
-		return s.wrap(web.Serve(web.Route{Name: name, Handle: handle}, s.unrouted))
+		return s.wrap(web.NewServedRoute(web.Route{Name: name, Handle: handle}, s.unrouted))
 	}
 	r.GlobalOPTIONS = other("options", s.handleOptions)
 	r.MethodNotAllowed = other("method_not_allowed", s.handleMethodNotAllowed)
@@ -65,7 +65,7 @@ type hotRoutes struct {
 	others   fasthttp.RequestHandler
 }
 
-// hotPrefix is followed by the only parameter of the hot routes.
+// hotPrefix is the path of the hot routes up to their only parameter, the package name.
 const hotPrefix = "/api/v1/packages/"
 
 func (h *hotRoutes) add(rt *web.ServedRoute) {
@@ -79,7 +79,7 @@ func (h *hotRoutes) add(rt *web.ServedRoute) {
 }
 
 func (h *hotRoutes) serve(ctx *fasthttp.RequestCtx) {
-	h.s.node.CutPrefix(ctx)
+	h.s.node.StripPathPrefix(ctx)
 	found := h.get
 	if !ctx.IsGet() {
 		found = h.put
@@ -89,5 +89,5 @@ func (h *hotRoutes) serve(ctx *fasthttp.RequestCtx) {
 		h.others(ctx)
 		return
 	}
-	h.s.handle(web.Request{Node: h.s.node, Ctx: ctx, Param: string(name)}, found)
+	h.s.handle(web.Request{Node: h.s.node, Ctx: ctx, FastPathParam: string(name)}, found)
 }

@@ -26,11 +26,11 @@ import (
 // goroutines.
 type Server struct {
 	node *web.Node
-	// These rooms have state of their own.
-	auth      *auth.Room
-	classes   *classes.Room
-	documents *documents.Room
-	nodes     nodes.Room
+	// These handlers have state of their own.
+	auth      *auth.Handlers
+	classes   *classes.Handlers
+	documents *documents.Handlers
+	nodes     nodes.Handlers
 	watches   *watch.Hub
 
 	http *fasthttp.Server
@@ -39,16 +39,16 @@ type Server struct {
 	conns    conns.Table
 	origins  originPolicy
 	chunked  *chunkedLimits
-	// uploading has the connections that an upload has taken over as its keys.
+	// uploading is the set of connections that an upload has hijacked. The connections are the keys.
 	uploading  sync.Map
 	modulePort modulePort
 
 	inFlight atomic.Int64
-	// lastAnswers makes every response close its connection.
-	lastAnswers atomic.Bool
+	// closeAfterResponse makes every response close its connection.
+	closeAfterResponse atomic.Bool
 
 	shutdown sync.Once
-	// shutdownErr is set by shutdown, before Shutdown returns.
+	// shutdownErr is the result of the first call of Shutdown.
 	shutdownErr error
 }
 
@@ -60,13 +60,13 @@ const keptBodyBytes = 64 << 10
 // New returns a server. It neither listens nor starts anything. cfg must be valid.
 func New(cfg Config, deps Deps) *Server {
 	s := &Server{
-		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), watches: watch.NewHub(),
+		node: web.NewNode(cfg, deps), auth: auth.NewHandlers(), watches: watch.NewHub(),
 		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
-	s.classes = classes.NewRoom(cfg, s.node.Grids)
-	s.documents = &documents.Room{AnswerMethods: s.classes.AnswerMethods}
+	s.classes = classes.NewHandlers(cfg, s.node.Grids)
+	s.documents = &documents.Handlers{AnswerMethods: s.classes.AnswerMethods}
 	if hasPages(cfg.StaticDir) {
-		s.node.Pages = cfg.StaticDir
+		s.node.StaticDir = cfg.StaticDir
 	} else if cfg.StaticDir != "" {
 		s.node.Logger.Warn("the folder of web pages (server.static_dir) holds no index.html: the console stays at /", "dir", cfg.StaticDir)
 	}
@@ -99,7 +99,7 @@ func New(cfg Config, deps Deps) *Server {
 // Serve serves requests from l until Shutdown, and then returns nil. It closes l. It may run for
 // several listeners at once. A crypto/tls listener serves HTTPS.
 func (s *Server) Serve(l net.Listener) error {
-	if !s.conns.Listen(l) {
+	if !s.conns.AddListener(l) {
 		return fmt.Errorf("serve http: %w", errors.Join(web.ErrShutdown, l.Close()))
 	}
 	if err := s.http.Serve(s.conns.Wrap(l, refusedConn)); err != nil {
@@ -116,7 +116,7 @@ func (s *Server) SetDraining() { s.node.Draining.Store(true) }
 // on new connections, but every response closes its connection.
 func (s *Server) Drain() {
 	s.SetDraining()
-	s.lastAnswers.Store(true)
+	s.closeAfterResponse.Store(true)
 }
 
 // forcedClose is how long handlers get to notice that their connections were closed.
@@ -168,7 +168,7 @@ func (s *Server) finishRequests(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case <-s.conns.Gone():
+	case <-s.conns.AllClosed():
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -178,11 +178,11 @@ func (s *Server) finishRequests(ctx context.Context) error {
 // linger lets active clients close their own connections: each client's next response tells it to
 // close. If the server closed a connection first, a request in transit would be lost.
 func (s *Server) linger(ctx context.Context) {
-	s.lastAnswers.Store(true)
-	timer := time.NewTimer(s.node.Config.Linger)
+	s.closeAfterResponse.Store(true)
+	timer := time.NewTimer(s.node.Config.ShutdownLinger)
 	defer timer.Stop()
 	select {
-	case <-s.conns.Gone():
+	case <-s.conns.AllClosed():
 	case <-timer.C:
 	case <-ctx.Done():
 	}
@@ -214,13 +214,13 @@ func (l *libraryLogger) Printf(format string, args ...any) {
 	}
 }
 
-// ServeOwner is like Serve, for a socket in the node's data directory. Anyone who can open the
-// socket is an admin, because they could change the files anyway.
+// ServeOwner is like Serve, for a Unix socket in the node's data directory. Anyone who can open the socket is an admin,
+// because they could change the files anyway.
 func (s *Server) ServeOwner(l net.Listener) error {
-	if !s.conns.Listen(l) {
+	if !s.conns.AddListener(l) {
 		return fmt.Errorf("serve the socket: %w", errors.Join(web.ErrShutdown, l.Close()))
 	}
-	if err := s.http.Serve(auth.OwnerListener{Listener: l}); err != nil {
+	if err := s.http.Serve(auth.AdminSocketListener{Listener: l}); err != nil {
 		return fmt.Errorf("serve the socket: %w", err)
 	}
 	return nil
@@ -231,9 +231,9 @@ func (s *Server) ServeOwner(l net.Listener) error {
 // and the defaults for package requests. cfg must be valid. A lower limit applies only to new
 // connections and requests.
 func (s *Server) Reconfigure(cfg Config) {
-	s.node.Live.Store(&cfg)
-	s.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
-	s.modulePort.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
-	s.watches.Bound(cfg.MaxWatchers)
+	s.node.LiveConfig.Store(&cfg)
+	s.conns.SetLimits(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.modulePort.conns.SetLimits(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.watches.SetLimit(cfg.MaxWatchers)
 	s.node.TrustProxies(cfg.TrustedProxies)
 }

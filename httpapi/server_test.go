@@ -281,7 +281,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 // Expected: The next request of each is answered, as its last; half a request is not waited for.
 func TestShutdownAnswersOpenConnections(t *testing.T) {
 	t.Parallel()
-	a := start(t, options{config: func(c *httpapi.Config) { c.Linger = time.Minute }})
+	a := start(t, options{config: func(c *httpapi.Config) { c.ShutdownLinger = time.Minute }})
 	conn, err := net.Dial("tcp", a.addr)
 	if err != nil {
 		t.Fatal(err)

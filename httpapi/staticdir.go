@@ -42,12 +42,12 @@ func hasPages(dir string) bool {
 // answerPage responds with the file at the request's path, or with the index page and 404.
 func answerPage(rq web.Request) error {
 	raw := string(rq.Ctx.URI().PathOriginal())
-	if raw == rq.Node.ConsoleBelow() {
+	if raw == rq.Node.ConsoleBasePath() {
 		return withSlash(rq, raw)
 	}
 	if text, ok := web.UnescapeSegment(raw); ok && !strings.ContainsRune(text, 0) {
 		name := path.Clean("/" + text)
-		file, err := openPage(rq.Node.Pages, name, strings.HasSuffix(text, "/"))
+		file, err := openPage(rq.Node.StaticDir, name, strings.HasSuffix(text, "/"))
 		switch {
 		case errors.Is(err, errNeedsSlash):
 			return withSlash(rq, name)
@@ -55,7 +55,7 @@ func answerPage(rq web.Request) error {
 			return answerPageFile(rq, file, fasthttp.StatusOK)
 		}
 	}
-	file, err := openPage(rq.Node.Pages, "/"+indexPage, false)
+	file, err := openPage(rq.Node.StaticDir, "/"+indexPage, false)
 	if err != nil {
 		return web.NoSuchPath([]byte(raw))
 	}
@@ -95,7 +95,7 @@ func openPage(dir, name string, folder bool) (*os.File, error) {
 // withSlash redirects a browser that requested a directory without the trailing slash.
 func withSlash(rq web.Request, name string) error {
 	target := (&url.URL{Path: name + "/", RawQuery: string(rq.Ctx.URI().QueryString())}).String()
-	rq.Ctx.Response.Header.Set(fasthttp.HeaderLocation, rq.Prefix()+target)
+	rq.Ctx.Response.Header.Set(fasthttp.HeaderLocation, rq.PathPrefix()+target)
 	rq.Ctx.SetStatusCode(fasthttp.StatusTemporaryRedirect)
 	return nil
 }
@@ -134,7 +134,7 @@ func answerPageFile(rq web.Request, file *os.File, status int) error {
 
 // pageTypes lists the content types that are unknown on a system without a MIME table.
 var pageTypes = map[string]string{
-	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": web.ContentJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
+	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": web.ContentTypeJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
 }
 
 // typeOfPage returns a file's content type, from its name. Browsers are told not to guess the type.

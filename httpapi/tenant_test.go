@@ -123,7 +123,7 @@ func (w *tenants) answerAbout(r web.Route, who, word string) string {
 func TestDevelopersOfAProjectUploadModules(t *testing.T) {
 	t.Parallel()
 	w := newTenants(t, func(d *Deps) {
-		d.Modules = modules.New(modules.Config{Folder: modules.At(t.TempDir()), MaxBytes: 100}, modules.Deps{})
+		d.Modules = modules.New(modules.Config{Folder: modules.NewFolder(t.TempDir()), MaxBytes: 100}, modules.Deps{})
 	})
 	path := classes.ArtifactPath + modules.IDOf([]byte("module"))
 	w.do(w.viewer[ownWord], "PUT", path, "module", 403)
@@ -158,7 +158,7 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 				}
 				continue
 			}
-			if r.Scope == access.One && r.Resource != access.Clusters {
+			if r.Scope == access.ScopeOne && r.Resource != access.Clusters {
 				if got, want := w.answerAbout(r, who, foreignWord), w.answerAbout(r, who, "absent"); got != want {
 					t.Errorf("%s answers a %s for another project with %s, and for an unknown name with %s", r.Name, role, got, want)
 				}

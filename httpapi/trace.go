@@ -13,7 +13,7 @@ func (s *Server) trace(ctx *fasthttp.RequestCtx, r *web.ServedRoute) *tracing.Sp
 	if r.Has(web.HealthCheck) || r.Path == "" {
 		return nil
 	}
-	span := s.node.Tracer.Request(r.Operation, ctx.Request.Header.Peek(web.HeaderTraceParent))
+	span := s.node.Tracer.StartRequest(r.Operation, ctx.Request.Header.Peek(web.HeaderTraceParent))
 	if span != nil {
 		ctx.Response.Header.SetCanonical(web.HeaderTraceResponse, []byte(span.TraceParent()))
 	}
@@ -23,10 +23,10 @@ func (s *Server) trace(ctx *fasthttp.RequestCtx, r *web.ServedRoute) *tracing.Sp
 // endTrace ends the span of a finished request.
 func endTrace(rq web.Request, r *web.ServedRoute) {
 	status := rq.Ctx.Response.StatusCode()
-	rq.Span.Text(tracing.Method, r.Method)
-	rq.Span.Text(tracing.Route, r.Path)
-	rq.Span.Text(tracing.RequestID, rq.ID())
-	rq.Span.Number(tracing.Status, int64(status))
+	rq.Span.SetString(tracing.Method, r.Method)
+	rq.Span.SetString(tracing.Route, r.Path)
+	rq.Span.SetString(tracing.RequestID, rq.ID())
+	rq.Span.SetInt(tracing.Status, int64(status))
 	if status >= fasthttp.StatusInternalServerError {
 		rq.Span.Fail(fasthttp.StatusMessage(status))
 	}

@@ -65,7 +65,7 @@ func TestTracedRequests(t *testing.T) {
 	spans := collector.Spans("")
 	var got []string
 	for _, s := range spans {
-		text := s.Name + " " + s.About[tracing.Status] + " " + s.About[tracing.Package]
+		text := s.Name + " " + s.Attributes[tracing.Status] + " " + s.Attributes[tracing.Package]
 		if s.Failed {
 			text += " failed"
 		}

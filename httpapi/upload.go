@@ -12,10 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
-// fasthttp reads a whole body into memory before it calls a handler, and can stream only for all
-// routes or for none. So the server tells it that the upload of a module or of objects has no body,
-// and takes over the connection. The request then passes the usual middleware, its handler reads the
-// body from the connection, and the connection is closed. Nothing is stored for a caller who is refused.
+// fasthttp reads a whole body into memory before it calls a handler, and can stream only for all routes or for none. So
+// the server tells fasthttp that the upload of a module or of objects has no body, and hijacks the connection. The
+// request then passes the usual middleware, its handler reads the body from the connection, and the connection is
+// closed. Nothing is stored for a caller who is refused.
 
 // headerUpload carries the length of an upload from detachUpload to withUploads, and whether its
 // client waits for 100 Continue. detachUpload replaces whatever a client sends in it.
@@ -26,7 +26,7 @@ func (s *Server) isUpload(header *fasthttp.RequestHeader) bool {
 	if !header.IsPost() && !header.IsPut() {
 		return false
 	}
-	path, _, _ := bytes.Cut(s.node.OwnPath(header.RequestURI()), []byte("?"))
+	path, _, _ := bytes.Cut(s.node.PathWithoutPrefix(header.RequestURI()), []byte("?"))
 	rest, ours := bytes.CutPrefix(path, []byte("/api/v1/deployments/"))
 	_, operation, _ := bytes.Cut(rest, []byte("/"))
 	if header.IsPost() {
@@ -38,7 +38,7 @@ func (s *Server) isUpload(header *fasthttp.RequestHeader) bool {
 // detachUpload keeps fasthttp from reading the body of an upload.
 func detachUpload(header *fasthttp.RequestHeader) {
 	length := header.ContentLength()
-	if length == web.IdentityLength {
+	if length == web.ContentLengthUntilClose {
 		length = 0 // a request without a length has no body
 	}
 	note := strconv.AppendInt(nil, int64(length), 10)
@@ -51,7 +51,8 @@ func detachUpload(header *fasthttp.RequestHeader) {
 	header.SetContentLength(0)
 }
 
-// withUploads runs the handler of an upload on the connection, and all others as usual.
+// withUploads wraps a handler so that an upload runs on its hijacked connection. All other requests are handled as
+// usual.
 func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) {
 		if !s.isUpload(&ctx.Request.Header) {
@@ -75,7 +76,8 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 	}
 }
 
-// maxKubernetesBytes is the limit of an API server.
+// maxKubernetesBytes is the body limit for requests that are passed on to Kubernetes. It equals the limit of the
+// Kubernetes API server.
 const maxKubernetesBytes = 3 << 20
 
 // limitsOf sets separate body limits for backups, and for requests to the gateway and to Kubernetes.
@@ -84,11 +86,11 @@ func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig
 	if bytes.HasPrefix(path, []byte(classes.GatewayPath)) && s.classes.HasGateway() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Config.Gateway.MaxPayloadBytes}
 	}
-	if _, found := web.CutKubernetesPath(s.node.OwnPath(path)); found {
+	if _, found := web.CutKubernetesPath(s.node.PathWithoutPrefix(path)); found {
 		return fasthttp.RequestConfig{MaxRequestBodySize: maxKubernetesBytes}
 	}
 	if string(path) != nodes.SnapshotPath || !header.IsPost() {
-		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Live.Load().MaxBodyBytes}
+		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.LiveConfig.Load().MaxBodyBytes}
 	}
-	return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Live.Load().MaxRestoreBytes, ReadTimeout: nodes.SnapshotTimeout}
+	return fasthttp.RequestConfig{MaxRequestBodySize: s.node.LiveConfig.Load().MaxRestoreBytes, ReadTimeout: nodes.SnapshotTimeout}
 }

@@ -57,7 +57,7 @@ func TestDeploymentsInsidePackages(t *testing.T) {
 func TestUnknownTargetsWarn(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.Configured = func(cluster string) bool { return cluster == "soon" }
+		d.IsClusterConfigured = func(cluster string) bool { return cluster == "soon" }
 	}})
 	a.must(a.do(call{"POST", clusters, `{"name":"edge-1","base_url":"` + platformCRM(t) + `","environments":["edge"]}`, nil}), 201)
 	a.must(a.do(call{"POST", pkgs, `{"name":"shop","classes":[{"key":"K"}]}`, nil}), 201)

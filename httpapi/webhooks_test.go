@@ -23,8 +23,8 @@ func TestLeaderIsAskedAboutWebhooks(t *testing.T) {
 		method, path, answer string
 		question             diagnosis.Question
 	}{
-		{"GET", "/api/v1/webhooks", `[{"name":"pager"}]`, diagnosis.Question{About: "webhooks"}},
-		{"POST", "/api/v1/webhooks/pager/test", `{"name":"pager","delivered":true}`, diagnosis.Question{About: "webhook-test", Webhook: "pager"}},
+		{"GET", "/api/v1/webhooks", `[{"name":"pager"}]`, diagnosis.Question{Topic: "webhooks"}},
+		{"POST", "/api/v1/webhooks/pager/test", `{"name":"pager","delivered":true}`, diagnosis.Question{Topic: "webhook-test", Webhook: "pager"}},
 	} {
 		var node string
 		var asked diagnosis.Question

@@ -40,7 +40,7 @@ func openBrowser(t *testing.T) *browser {
 		d.Issuers = issuers.New(map[string]config.Issuer{"corp": cfg}, slog.New(slog.DiscardHandler))
 	}})
 	address, client, _ := serveTLS(t, a)
-	grant, err := storage.NewGrantRecord(model.Grant{Principal: "corp:" + testissuer.Person, Role: model.RoleDeveloper, Project: model.AllProjects})
+	grant, err := storage.NewGrantRecord(model.Grant{Principal: "corp:" + testissuer.DefaultSubject, Role: model.RoleDeveloper, Project: model.AllProjects})
 	if err == nil {
 		_, err = a.store.Apply(t.Context(), storage.Request{Command: storage.PutAccess{Records: []storage.AccessRecord{grant}}})
 	}
@@ -51,7 +51,7 @@ func openBrowser(t *testing.T) *browser {
 	if b.Jar, err = cookiejar.New(nil); err != nil {
 		t.Fatal(err)
 	}
-	b.provider.Redirect(b.console + "/api/v1/login/corp/callback")
+	b.provider.AllowRedirect(b.console + "/api/v1/login/corp/callback")
 	return b
 }
 

@@ -55,13 +55,13 @@ const (
 	StartedEmptyText = "the data grid has started on an empty volume, so objects may be missing"
 )
 
-// mostNamedLosses is for how many sites a command has the names.
-const mostNamedLosses = 5
+// maxNamedLosses is for how many sites a command has the names.
+const maxNamedLosses = 5
 
 // MendCommand returns the command that mends the open losses of some sites. Keys and the names of clusters need no quotes.
 func MendCommand(key string, clusters ...string) string {
 	where := "--cluster " + strings.Join(clusters, ",")
-	if len(clusters) > mostNamedLosses {
+	if len(clusters) > maxNamedLosses {
 		where = "--all-clusters"
 	}
 	return "oprc-pm objects restore " + key + " " + where + " --from-backup " + LostBackup

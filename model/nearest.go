@@ -3,16 +3,16 @@ package model
 import "strings"
 
 const (
-	// mostSlips is the maximum number of letters by which a misspelled name may differ.
-	mostSlips = 2
-	// longestWord limits the length of compared names: they are untrusted input, and there may be
+	// maxEditDistance is the maximum number of letters by which a misspelled name may differ.
+	maxEditDistance = 2
+	// maxWordLength limits the length of compared names: they are untrusted input, and there may be
 	// thousands.
-	longestWord = 64
+	maxWordLength = 64
 )
 
 // Nearest returns the candidate that an unknown word probably means, or "".
 func Nearest(word string, candidates []string) string {
-	if near, distance := nearestFirst(word, candidates); len(near) > 0 && distance <= mostSlips {
+	if near, distance := nearestFirst(word, candidates); len(near) > 0 && distance <= maxEditDistance {
 		return near[0]
 	}
 	return ""
@@ -37,10 +37,10 @@ func KnownNames(word string, names []string) string {
 // nearestFirst sorts names stably by their distance from word. It also returns the distance of the
 // first name.
 func nearestFirst(word string, names []string) (ordered []string, distance int) {
-	var at [mostSlips + 2][]string
+	var at [maxEditDistance + 2][]string
 	word = plainName(word)
 	for _, name := range names {
-		d := slips(word, plainName(name))
+		d := editDistance(word, plainName(name))
 		at[d] = append(at[d], name)
 	}
 	distance = -1
@@ -58,27 +58,27 @@ func plainName(name string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", ""))
 }
 
-// slips returns the edit distance between a and b in bytes (insertions, deletions and
-// replacements), capped at mostSlips+1.
-func slips(a, b string) int {
-	const far = mostSlips + 1
-	if max(len(a), len(b)) > longestWord || len(a)-len(b) > mostSlips || len(b)-len(a) > mostSlips {
+// editDistance returns the edit distance between a and b in bytes (insertions, deletions and
+// replacements), capped at maxEditDistance+1.
+func editDistance(a, b string) int {
+	const far = maxEditDistance + 1
+	if max(len(a), len(b)) > maxWordLength || len(a)-len(b) > maxEditDistance || len(b)-len(a) > maxEditDistance {
 		return far
 	}
 	// row[j] is the distance between the letters of a so far and the first j of b. Only those
 	// near the diagonal can be small enough.
-	var row [longestWord + 1]int
+	var row [maxWordLength + 1]int
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		first := max(0, i-mostSlips)
+		first := max(0, i-maxEditDistance)
 		diagonal := row[first]
 		row[first] = far
 		if first == 0 {
 			row[0] = i + 1
 		}
-		for j := first; j < min(len(b), i+mostSlips+1); j++ {
+		for j := first; j < min(len(b), i+maxEditDistance+1); j++ {
 			cost := diagonal
 			if a[i] != b[j] {
 				cost++

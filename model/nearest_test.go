@@ -67,7 +67,7 @@ func TestSlipsFindsEachShortWay(t *testing.T) {
 	}
 	for range 3000 {
 		a, b := random(), random()
-		if got, want := slips(a, b), min(whole(a, b), mostSlips+1); got != want {
+		if got, want := editDistance(a, b), min(whole(a, b), maxEditDistance+1); got != want {
 			t.Fatalf("%q to %q: got %d, want %d", a, b, got, want)
 		}
 	}

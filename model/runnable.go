@@ -23,8 +23,8 @@ func (c *checker) replicas(member string, count *uint32) {
 }
 
 const (
-	// mostCores is more than any machine has.
-	mostCores = 10_000
+	// maxCores is more than any machine has.
+	maxCores = 10_000
 	// leastMemory is in bytes. No process can run with less.
 	leastMemory = 1 << 20
 )
@@ -34,8 +34,8 @@ func cpuProblem(q Quantity, milli int64, _ bool) string {
 	switch digits := amountOf(q); {
 	case strings.HasSuffix(string(q), "i"):
 		return fmt.Sprintf("is in units of memory, did you mean %sm, thousandths of a core? got %s", digits, q)
-	case milli > mostCores*1000:
-		return fmt.Sprintf("must be at most %d cores, got %s", mostCores, q)
+	case milli > maxCores*1000:
+		return fmt.Sprintf("must be at most %d cores, got %s", maxCores, q)
 	}
 	return ""
 }

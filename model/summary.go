@@ -63,7 +63,7 @@ func (d *Deployment) Summary() DeploymentSummary {
 		s.Revision = d.RolloutStatus.Revision
 	}
 	s.Group, s.PinnedTo, s.Sites = d.Group(), d.PinnedTo(), d.Sites()
-	s.State, s.Why, s.Since = d.judge()
+	s.State, s.Why, s.Since = d.evaluateState()
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
 	s.AwaitsApproval = s.State == StateDegraded && d.Condition != DeploymentDown && d.AwaitsApproval()
 	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
@@ -119,9 +119,9 @@ func (d *Deployment) whereabouts() []string {
 	return slices.Compact(clusters)
 }
 
-// judge returns the state, a sentence that explains it, and the time when it began. The most
+// evaluateState returns the state, a sentence that explains it, and the time when it began. The most
 // important cases come first.
-func (d *Deployment) judge() (state DeploymentState, why string, since *time.Time) {
+func (d *Deployment) evaluateState() (state DeploymentState, why string, since *time.Time) {
 	planned, dispatched := d.condition(ConditionPlanned), d.condition(ConditionDispatched)
 	ready, progressing := d.condition(ConditionReady), d.condition(ConditionProgressing)
 	reachable, replicated := d.condition(ConditionReachable), d.Replicated()
@@ -139,7 +139,7 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	case d.IsWithdrawn(): // it should run nowhere, and a user must release or delete it
 		return StateDegraded, planned.Message, planned.since()
 	case sites != nil && (d.Condition != DeploymentDown || sites.Running+sites.Waiting+sites.Offline > 0):
-		return d.judgeSites(sites)
+		return d.stateOfSites(sites)
 	case d.Condition == DeploymentDown:
 		why := cmp.Or(unmet(planned), lastError, hurdle(progressing), ready.Message)
 		if r := d.RolloutStatus; r != nil && 0 < r.Updated && r.Updated < r.Total {
@@ -182,8 +182,8 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	return StateRunning, "", ready.since()
 }
 
-// judgeSites is judge for a deployment that runs everywhere. Some site is always offline, so that comes last.
-func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why string, since *time.Time) {
+// stateOfSites is judge for a deployment that runs everywhere. Some site is always offline, so that comes last.
+func (d *Deployment) stateOfSites(sites *SiteCounts) (state DeploymentState, why string, since *time.Time) {
 	planned, progressing := d.condition(ConditionPlanned), d.condition(ConditionProgressing)
 	since = d.condition(ConditionReady).since()
 	switch {

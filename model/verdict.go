@@ -230,14 +230,14 @@ func causeOf(reason string) cause {
 	return cause{level: VerdictFailing}
 }
 
-// judged holds copies of units. The causes take a pointer, which would move each judged unit to the heap, and the leader
+// unitBuffers holds copies of units. The causes take a pointer, which would move each judged unit to the heap, and the leader
 // judges all units of a deployment whenever one changes.
-var judged = sync.Pool{New: func() any { return new(UnitStatus) }}
+var unitBuffers = sync.Pool{New: func() any { return new(UnitStatus) }}
 
 // Verdict judges the unit.
 func (u UnitStatus) Verdict() UnitVerdict {
-	held := judged.Get().(*UnitStatus)
-	defer judged.Put(held)
+	held := unitBuffers.Get().(*UnitStatus)
+	defer unitBuffers.Put(held)
 	*held = u
 	if u.Phase == UnitDeleting && u.Successor == "" { // only its deletion still matters
 		*held = UnitStatus{Phase: u.Phase, UnitCall: UnitCall{Message: u.Message, LastError: u.LastError}}

@@ -34,8 +34,8 @@ type ObjectRestore struct {
 	Volume  model.UnitVolume `json:"volume"`
 	// RequestKey is the idempotency key of the request, if it had one.
 	RequestKey string `json:"request_key,omitempty"`
-	// Wish is Site.Replaced, if that join has asked for this mend.
-	Wish int64 `json:"wish,omitempty"`
+	// SiteReplaced is Site.Replaced, if the join that replaced the site has asked for this recovery.
+	SiteReplaced int64 `json:"wish,omitempty"`
 	// Restored is Restored.ID at the request. So a record that comes back with a backup of the state restores nothing.
 	Restored string `json:"restored,omitempty"`
 

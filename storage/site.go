@@ -78,17 +78,17 @@ func SiteNames(r Reader) ([]string, error) {
 	return NamesWhere(r, SitePrefix, func([]byte) bool { return true })
 }
 
-// wishMark is in the record of a site with Restore. Quotes are escaped in text, so it never matches there.
-var wishMark = []byte(`"restore":[`)
+// recoveryRequestMark is in the record of a site with Restore. Quotes are escaped in text, so it never matches there.
+var recoveryRequestMark = []byte(`"restore":[`)
 
-// SitesWithWishes returns the clusters whose records have Restore.
-func SitesWithWishes(r Reader) ([]string, error) {
-	return NamesWhere(r, SitePrefix, func(value []byte) bool { return bytes.Contains(value, wishMark) })
+// SitesWithRecoveryRequests returns the clusters whose records have Restore.
+func SitesWithRecoveryRequests(r Reader) ([]string, error) {
+	return NamesWhere(r, SitePrefix, func(value []byte) bool { return bytes.Contains(value, recoveryRequestMark) })
 }
 
-// WishesAt returns Site.Restore. It decodes no other record, because callers ask for each site of a fleet.
-func WishesAt(r Reader, cluster string) ([]string, error) {
-	if value, err := r.Get(SiteKey(cluster)); !bytes.Contains(value, wishMark) {
+// RecoveryRequestsAt returns Site.Restore. It decodes no other record, because callers ask for each site of a fleet.
+func RecoveryRequestsAt(r Reader, cluster string) ([]string, error) {
+	if value, err := r.Get(SiteKey(cluster)); !bytes.Contains(value, recoveryRequestMark) {
 		return nil, err
 	}
 	site, err := ReadSite(r, cluster)

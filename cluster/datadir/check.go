@@ -122,7 +122,7 @@ func (d *Dir) sound() error {
 func (c *checker) problem(name string, err error, remedy string) {
 	var known *DamageError
 	switch {
-	case noRoom(err):
+	case isDiskFull(err):
 		known = c.damage(name, fmt.Errorf("it could not be checked: %w", err), "make room in "+c.Path+" for a copy of it, or set TMPDIR to a directory with enough space, and check again")
 	case !errors.As(err, &known):
 		known = c.damage(name, err, remedy)

@@ -66,7 +66,7 @@ func TestCheckWholeDirectory(t *testing.T) {
 			if _, err := datadir.Check(c.Config(0).DataDir); err == nil || !strings.Contains(err.Error(), "in use") {
 				t.Errorf("check of a running node: %v, want it refused", err)
 			}
-			dir := testcluster.StoppedNode(t, c)
+			dir := testcluster.StoppedNodeDir(t, c)
 			before := contents(t, dir)
 			report := testcluster.MustCheck(t, dir)
 			unchanged(t, dir, before)
@@ -270,10 +270,10 @@ func TestDamage(t *testing.T) {
 
 func testDamage(t *testing.T, store string) {
 	c := testcluster.New(t, 1, testcluster.WithLogStore(store), testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.TrailingLogs = 10 }))
-	whole := testcluster.StoppedNode(t, c)
+	whole := testcluster.StoppedNodeDir(t, c)
 	for _, d := range damagesOf(store) {
 		t.Run(d.name, func(t *testing.T) {
-			dir := testcluster.Copied(t, whole)
+			dir := testcluster.CopyDir(t, whole)
 			d.do(t, dir)
 			before := contents(t, dir)
 			checkNames(t, testcluster.MustCheck(t, dir), d, dir)
@@ -337,7 +337,7 @@ func TestCheckFindsFlippedBytes(t *testing.T) {
 }
 
 func testFlippedBytes(t *testing.T, store string) {
-	dir := testcluster.Copied(t, testcluster.StoppedNode(t, oneNode(t, store)))
+	dir := testcluster.CopyDir(t, testcluster.StoppedNodeDir(t, oneNode(t, store)))
 	want := testcluster.MustCheck(t, dir)
 	if len(want.Problems) > 0 {
 		t.Fatalf("%+v", want.Problems)
@@ -415,10 +415,10 @@ func TestRecoverRefusesDamage(t *testing.T) {
 
 func testRecoverRefusesDamage(t *testing.T, store string) {
 	c := testcluster.New(t, 1, testcluster.WithLogStore(store), testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.TrailingLogs = 10 }))
-	whole := testcluster.StoppedNode(t, c)
+	whole := testcluster.StoppedNodeDir(t, c)
 	for _, d := range damagesOf(store) {
 		t.Run(d.name, func(t *testing.T) {
-			dir := testcluster.Copied(t, whole)
+			dir := testcluster.CopyDir(t, whole)
 			d.do(t, dir)
 			before := contents(t, dir)
 			report, err := datadir.Recover(datadir.RecoverOptions{DataDir: dir, AcceptDataLoss: true, Do: true})
@@ -448,17 +448,17 @@ func reportOf(t *testing.T, err error) datadir.CheckReport {
 // testRecoverWithSpareSnapshot damages the older of two snapshots, which nothing
 // needs, and then the newer.
 func testRecoverWithSpareSnapshot(t *testing.T, c *testcluster.Cluster, whole string) {
-	c.Config(0).DataDir = testcluster.Copied(t, whole)
+	c.Config(0).DataDir = testcluster.CopyDir(t, whole)
 	defer func() { c.Config(0).DataDir = whole }()
 	c.StartAlone(0)
 	c.WaitReady()
-	dir := testcluster.StoppedNode(t, c)
+	dir := testcluster.StoppedNodeDir(t, c)
 	paths, err := filepath.Glob(filepath.Join(dir, "raft/snapshots/*/state.bin"))
 	if err != nil || len(paths) != 2 {
 		t.Fatalf("%v, %v", paths, err)
 	}
 	for i, refused := range []bool{false, true} {
-		damaged := testcluster.Copied(t, dir)
+		damaged := testcluster.CopyDir(t, dir)
 		if err := os.Truncate(filepath.Join(damaged, strings.TrimPrefix(paths[i], dir)), 9000); err != nil {
 			t.Fatal(err)
 		}
@@ -478,7 +478,7 @@ func testRecoverWithSpareSnapshot(t *testing.T, c *testcluster.Cluster, whole st
 // Expected: It says that it could not check, not that a file is damaged.
 func TestCheckWithoutRoomForCopies(t *testing.T) {
 	c := oneNode(t, datadir.LogStoreWAL)
-	dir := testcluster.StoppedNode(t, c)
+	dir := testcluster.StoppedNodeDir(t, c)
 	t.Setenv("TMPDIR", "/dev/full/x")
 	before := contents(t, dir)
 	if report := testcluster.MustCheck(t, dir); len(report.Problems) > 0 {

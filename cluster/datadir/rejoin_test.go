@@ -80,7 +80,7 @@ func testRejoinOfTheOnlyVoterIsRefused(t *testing.T, store string) {
 		"no trace": func(t *testing.T, dir string) { removed("node.json")(t, dir); truncated("fsm/state.db", 10)(t, dir) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := testcluster.Copied(t, whole)
+			dir := testcluster.CopyDir(t, whole)
 			do(t, dir)
 			before := contents(t, dir)
 			if _, err := datadir.Rejoin(dir, false); !errors.Is(err, datadir.ErrOnlyCopy) {
@@ -103,7 +103,7 @@ func testRejoinOfTheOnlyVoterIsRefused(t *testing.T, store string) {
 // Fault: The disk fails while a node moves its old data aside.
 // Expected: The next start moves the rest.
 func TestRejoinIsFinishedByTheNextStart(t *testing.T) {
-	whole := testcluster.StoppedNode(t, testcluster.New(t, 1))
+	whole := testcluster.StoppedNodeDir(t, testcluster.New(t, 1))
 	for name, test := range map[string]struct {
 		back     []string // what was not moved yet
 		finished bool
@@ -114,7 +114,7 @@ func TestRejoinIsFinishedByTheNextStart(t *testing.T) {
 		"done":          {nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := testcluster.Copied(t, whole)
+			dir := testcluster.CopyDir(t, whole)
 			before := testcluster.MustCheck(t, dir).ServerID
 			moved, err := datadir.Rejoin(dir, true)
 			if err != nil {
@@ -156,10 +156,10 @@ func TestRebuild(t *testing.T) {
 
 func testRebuild(t *testing.T, store string) {
 	c := testcluster.New(t, 1, testcluster.WithLogStore(store), testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.TrailingLogs = 10 }))
-	dir := testcluster.StoppedNode(t, c)
+	dir := testcluster.StoppedNodeDir(t, c)
 	want := testcluster.MustCheck(t, dir).State
 	truncated("fsm/state.db", 60)(t, dir)
-	both := testcluster.Copied(t, dir)
+	both := testcluster.CopyDir(t, dir)
 	tornLog(store)(t, both)
 	before := contents(t, both)
 	if _, err := datadir.Rebuild(both); err == nil {
@@ -183,7 +183,7 @@ func testRebuild(t *testing.T, store string) {
 // does harm, and the error says what to do.
 func TestChangedStateIsFoundAfterTheStart(t *testing.T) {
 	c := testcluster.New(t, 1)
-	dir := testcluster.StoppedNode(t, c)
+	dir := testcluster.StoppedNodeDir(t, c)
 	flipInState(t, dir)
 	c.StartAlone(0)
 	node := c.Node(0)

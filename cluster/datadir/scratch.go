@@ -13,9 +13,9 @@ import (
 // should have been copied.
 var errScratch = errors.New("make directory for copies")
 
-// noRoom reports whether a check failed because it could not make copies. A check writes nothing
+// isDiskFull reports whether a check failed because it could not make copies. A check writes nothing
 // else, so every disk-full error is about the copies.
-func noRoom(err error) bool { return errors.Is(err, errScratch) || bolt.Full(err) }
+func isDiskFull(err error) bool { return errors.Is(err, errScratch) || bolt.Full(err) }
 
 // systemTemp is the directory for temporary files if TMPDIR is not set.
 const systemTemp = "/tmp"

@@ -63,8 +63,8 @@ type sealedLog struct {
 	disk  *diskWatch
 	// held is nil for a store that detects the loss of its end by itself.
 	held *heldMark
-	// room manages the space of a segmented log; nil for other logs.
-	room *segmentRoom
+	// space manages the space of a segmented log; nil for other logs.
+	space *segmentSpace
 	// cut: entries at the end were deleted, and none were stored since.
 	cut atomic.Bool
 }
@@ -145,12 +145,12 @@ func (l *sealedLog) StoreLogs(entries []*raft.Log) error {
 		l.cut.Store(false)
 		return l.held.appended(entries) // a failure stops the node
 	}
-	if errors.Is(err, ErrNoRoom) && !l.cut.Load() {
+	if errors.Is(err, ErrNoSpace) && !l.cut.Load() {
 		// The log is unchanged, as the library assumes, and the library retries. But if it has just
 		// deleted entries, it would keep counting them.
 		return bolt.Refused("write", l.file, err)
 	}
-	return l.written(l.room.explain(err))
+	return l.written(l.space.explain(err))
 }
 
 // DeleteRange implements raft.LogStore.

@@ -25,8 +25,8 @@ type Stores struct {
 	closers []io.Closer
 	// running: the library was started with these stores.
 	running bool
-	// room manages the space of a segmented log; nil for other logs.
-	room *segmentRoom
+	// space manages the space of a segmented log; nil for other logs.
+	space *segmentSpace
 	// disk watches what is written through stable and log.
 	disk *diskWatch
 	// Sizes are for the metrics.
@@ -109,17 +109,17 @@ func (s *Stores) Position() (term, last uint64, err error) {
 // library runs.
 func (s *Stores) OnFailure(failed func(error)) { s.disk.failed.Store(&failed) }
 
-// TakeRoom reserves the space that the log needs next, unless it is reserved already. It fails if
+// ReserveSpace reserves the space that the log needs next, unless it is reserved already. It fails if
 // the disk is full; call it again when there may be space.
-func (s *Stores) TakeRoom() error {
-	if s.room == nil {
+func (s *Stores) ReserveSpace() error {
+	if s.space == nil {
 		return nil
 	}
-	return s.room.take()
+	return s.space.take()
 }
 
 // Short reports whether the last attempt to reserve space for the log failed.
-func (s *Stores) Short() bool { return s.room != nil && s.room.short.Load() }
+func (s *Stores) Short() bool { return s.space != nil && s.space.short.Load() }
 
 // WriteAge returns how long the current write has taken, or 0 if there is none.
 func (s *Stores) WriteAge() time.Duration { return max(s.disk.logged.Age(), s.disk.voted.Age()) }
@@ -134,7 +134,7 @@ func (s *Stores) openStable(d *Dir) error {
 	if err != nil {
 		return d.Damaged(stableFile, fmt.Errorf("open stable store: %w", err), d.RejoinRemedy())
 	}
-	keepRoom(d.File(stableFile))
+	keepSpace(d.File(stableFile))
 	s.closers = append(s.closers, store)
 	s.Sizes = append(s.Sizes, sizeOfBolt("stable", d.File(stableFile), store))
 	s.Stable = &sealedStable{inner: store, file: d.File(stableFile), disk: s.disk}
@@ -238,12 +238,12 @@ func (s *Stores) openWAL(d *Dir, logger *slog.Logger) error {
 	}
 	s.closers = append(s.closers, store)
 	s.Sizes = append(s.Sizes, sizeOfDir("log", dir))
-	held, err := newHeldMark(s.Stable, &store.files.room.whole)
+	held, err := newHeldMark(s.Stable, &store.files.space.whole)
 	if err != nil {
 		return err
 	}
-	s.room = store.files.room
-	s.sealed = &sealedLog{inner: store, file: dir, disk: s.disk, held: held, room: s.room}
+	s.space = store.files.space
+	s.sealed = &sealedLog{inner: store, file: dir, disk: s.disk, held: held, space: s.space}
 	s.Log = newRecentLog(s.sealed, recentBytes)
 	return nil
 }

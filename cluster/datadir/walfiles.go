@@ -16,7 +16,7 @@ import (
 // no longer names them.
 type walFiles struct {
 	types.SegmentFiler
-	room   *segmentRoom
+	space  *segmentSpace
 	logger *slog.Logger
 
 	work   sync.WaitGroup
@@ -24,31 +24,31 @@ type walFiles struct {
 	closed atomic.Bool
 }
 
-func newWALFiles(room *segmentRoom, logger *slog.Logger) *walFiles {
-	return &walFiles{SegmentFiler: segment.NewFiler(room.dir, room), room: room, logger: logger}
+func newWALFiles(room *segmentSpace, logger *slog.Logger) *walFiles {
+	return &walFiles{SegmentFiler: segment.NewFiler(room.dir, room), space: room, logger: logger}
 }
 
 // Create implements types.SegmentFiler.
 func (f *walFiles) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	w, err := f.SegmentFiler.Create(info)
-	f.room.created(info, err)
+	f.space.created(info, err)
 	f.prepare()
 	return w, err
 }
 
 // RecoverTail implements types.SegmentFiler.
 func (f *walFiles) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
-	f.room.tail = int64(info.SizeLimit)
+	f.space.tail = int64(info.SizeLimit)
 	return f.SegmentFiler.RecoverTail(info)
 }
 
 // prepare reserves the space for the next segment, in the background.
 func (f *walFiles) prepare() {
-	if !f.room.ahead || f.closed.Load() {
+	if !f.space.ahead || f.closed.Load() {
 		return
 	}
 	f.work.Go(func() {
-		if err := f.room.take(); err != nil && !f.closed.Load() {
+		if err := f.space.take(); err != nil && !f.closed.Load() {
 			f.logger.Warn("there is no room for the next segment of the log", "err", err)
 		}
 	})

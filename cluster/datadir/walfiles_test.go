@@ -29,7 +29,7 @@ func (s *slowRemovals) Delete(base, id uint64) error {
 func TestLogIsWrittenWhileSegmentsAreRemoved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	files := newWALFiles(&segmentRoom{FS: fs.New(), dir: dir, size: 4 << 10}, slog.New(slog.DiscardHandler))
+	files := newWALFiles(&segmentSpace{FS: fs.New(), dir: dir, size: 4 << 10}, slog.New(slog.DiscardHandler))
 	slow := &slowRemovals{files.SegmentFiler, make(chan struct{}, 100), make(chan struct{})}
 	files.SegmentFiler = slow
 	log, err := wal.Open(dir, wal.WithSegmentFiler(files), wal.WithSegmentSize(4<<10))
@@ -86,7 +86,7 @@ func TestLogIsWrittenWhileSegmentsAreRemoved(t *testing.T) {
 // A log that is closed waits for the removal that is under way, and for no other.
 func TestCloseLeavesRemovalsToTheNextStart(t *testing.T) {
 	t.Parallel()
-	files := newWALFiles(&segmentRoom{FS: fs.New(), dir: t.TempDir(), size: 4 << 10}, slog.New(slog.DiscardHandler))
+	files := newWALFiles(&segmentSpace{FS: fs.New(), dir: t.TempDir(), size: 4 << 10}, slog.New(slog.DiscardHandler))
 	slow := &slowRemovals{files.SegmentFiler, make(chan struct{}, 100), make(chan struct{})}
 	files.SegmentFiler = slow
 	for id := range uint64(10) {

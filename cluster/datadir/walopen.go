@@ -37,7 +37,7 @@ type segmentOptions struct {
 
 // openSegments opens the log below dir, for a start or for a check that simulates one.
 func openSegments(dir string, o segmentOptions) (_ *segmentedLog, err error) {
-	room := &segmentRoom{FS: fs.New(), dir: dir, size: int64(o.size), fault: o.fault, ahead: o.ahead}
+	room := &segmentSpace{FS: fs.New(), dir: dir, size: int64(o.size), fault: o.fault, ahead: o.ahead}
 	l := &segmentedLog{files: newWALFiles(room, o.logger), meta: &metadb.BoltMetaDB{}}
 	defer func() {
 		if err != nil {
@@ -47,7 +47,7 @@ func openSegments(dir string, o segmentOptions) (_ *segmentedLog, err error) {
 	if err := finishSegments(dir, o.size, l.meta); err != nil {
 		return nil, err
 	}
-	keepRoom(filepath.Join(dir, metadb.FileName))
+	keepSpace(filepath.Join(dir, metadb.FileName))
 	l.WAL, err = wal.Open(dir, wal.WithLogger(liblog.New(o.logger, "raft-wal")), wal.WithMetaStore(l.meta),
 		wal.WithSegmentFiler(l.files), wal.WithSegmentSize(o.size))
 	if err != nil {

@@ -32,7 +32,7 @@ func crashedWAL(t *testing.T, last uint64) string {
 		}
 	}
 	crashed := filepath.Join(t.TempDir(), "crashed")
-	if err := errors.Join(s.TakeRoom(), os.CopyFS(crashed, os.DirFS(dir)), s.Close()); err != nil {
+	if err := errors.Join(s.ReserveSpace(), os.CopyFS(crashed, os.DirFS(dir)), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return crashed

@@ -96,7 +96,7 @@ func TestEnforceBesideAnOpenPort(t *testing.T) {
 		"--config", tempFile(t, "node.yaml", "cluster: {security: off}"))...).want(t, cli.ExitUsage)
 	contains(t, r.err, "auth.mode", "0.0.0.0:0")
 	for address, guarded := range map[string]bool{"127.0.0.1:7000": true, "[::1]:7000": true, "localhost:7000": true, ":7000": false, "10.0.0.1:7000": false} {
-		if config.Guarded("off", address) != guarded || !config.Guarded("require", address) {
+		if config.NodePortsProtected("off", address) != guarded || !config.NodePortsProtected("require", address) {
 			t.Errorf("%s: want guarded %t", address, guarded)
 		}
 	}

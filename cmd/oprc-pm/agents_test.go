@@ -62,7 +62,7 @@ func startAgentSites(t *testing.T, count int, changes ...func(*config.Config)) (
 		ticket := exchange(t, http.MethodPost, s.server+"/api/v1/clusters/"+name+"/agent", "application/json", `{"labels": {"tier": "edge"}, "namespace": "`+name+`"}`)
 		a.cfg = agent.Config{
 			Cluster: name, Version: "test", Servers: []string{s.server}, Token: agentToken.FindString(ticket), Dir: dir,
-			CRM: strings.TrimPrefix(a.GRPCURL(), "http://"), Dial: dialOf(t.Context()), Logger: slog.New(slog.DiscardHandler),
+			CRMAddr: strings.TrimPrefix(a.GRPCURL(), "http://"), Dial: dialOf(t.Context()), Logger: slog.New(slog.DiscardHandler),
 		}
 		a.applyAgent("pm:1")
 		a.start()
@@ -140,7 +140,7 @@ func (a *agentSite) start() {
 	check(a.t, err)
 	cfg := a.cfg
 	a.stop = a.runAside(func(ctx context.Context, n *kube.Namespace) {
-		cfg.Modules, cfg.Kubernetes = l, n
+		cfg.ModuleListener, cfg.Kubernetes = l, n
 		if err := agent.Run(ctx, cfg); err != nil {
 			a.t.Error(err)
 		}
@@ -198,7 +198,7 @@ func testAnAgentOutlivesAWrongToken(t *testing.T) {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
 			first.Kubernetes = n
-			result <- agent.Prove(ctx, first)
+			result <- agent.WaitUntilConnectable(ctx, first)
 		})()
 		return <-result
 	}

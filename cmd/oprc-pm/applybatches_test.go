@@ -33,7 +33,7 @@ func logIndex(t *testing.T, server string) uint64 {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	list, err := c.ListRaw(t.Context(), client.Resource(client.Packages), nil, 1)
+	list, err := c.ListRaw(t.Context(), client.APIPath(client.Packages), nil, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

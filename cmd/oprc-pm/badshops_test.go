@@ -14,7 +14,7 @@ import (
 func (a *agentSite) refusePulls(images ...string) {
 	var faults sim.Faults
 	for _, image := range images {
-		faults.Images = append(faults.Images, sim.ImageFault{Image: image, Waiting: "ImagePullBackOff"})
+		faults.Images = append(faults.Images, sim.ImageFault{Image: image, WaitingReason: "ImagePullBackOff"})
 	}
 	a.SetFaults(faults)
 }
@@ -23,7 +23,7 @@ func (a *agentSite) refusePulls(images ...string) {
 func (s *shops) crashTill(a *agentSite) {
 	s.Helper()
 	a.SetFaults(sim.Faults{Images: []sim.ImageFault{
-		{Image: "example.com/till:1", Waiting: "CrashLoopBackOff"}, {Image: "example.com/till:2", Waiting: "CrashLoopBackOff"},
+		{Image: "example.com/till:1", WaitingReason: "CrashLoopBackOff"}, {Image: "example.com/till:2", WaitingReason: "CrashLoopBackOff"},
 	}})
 	pods := a.URL() + "/api/v1/namespaces/" + a.cfg.Cluster + "/pods"
 	var list struct {

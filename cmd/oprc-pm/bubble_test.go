@@ -96,7 +96,7 @@ func runFor(t *testing.T, args []string, in io.Reader, out, errOut io.Writer, en
 func startSim(t *testing.T, cfg sim.Config) *sim.Server {
 	t.Helper()
 	cfg.Network = networkOf(t.Context())
-	return sim.StartFor(t, cfg)
+	return sim.StartForTest(t, cfg)
 }
 
 // httpClient returns a client that uses the network of the test, and keeps no connection.

@@ -123,7 +123,7 @@ func TestABadImageReplacesNoAgent(t *testing.T) { inBubble(t, testABadImageRepla
 func testABadImageReplacesNoAgent(t *testing.T) {
 	s, sites := startAgentSites(t, 4)
 	for why, fault := range map[string]sim.ImageFault{
-		"cannot be pulled": {Waiting: "ImagePullBackOff"}, "crashed": {Waiting: "CrashLoopBackOff"}, "does not connect": {Boot: sim.Duration(time.Hour)},
+		"cannot be pulled": {WaitingReason: "ImagePullBackOff"}, "crashed": {WaitingReason: "CrashLoopBackOff"}, "does not connect": {BootTime: sim.Duration(time.Hour)},
 	} {
 		fault.Image = "pm:2"
 		for _, a := range sites {
@@ -261,7 +261,7 @@ func testAWatcherFitsALimitRange(t *testing.T) {
 	a := sites[0]
 	exchange(t, http.MethodPatch, a.deploymentsURL()+"/agent?fieldManager=admin", "application/apply-patch+yaml", `{"spec": {"template": {"spec": {
 		"priorityClassName": "critical", "containers": [{"name": "agent", "resources": {"requests": {"memory": "64Mi"}}}]}}}}`)
-	a.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "pm:2", Waiting: "FailedCreate", Message: "minimum memory usage per Container is 64Mi"}}})
+	a.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "pm:2", WaitingReason: "FailedCreate", Message: "minimum memory usage per Container is 64Mi"}}})
 	<-time.After(time.Minute) // the agent's pod is replaced
 	end, _ := s.beginUpgrade()
 	waitFor(t, "two more containers with the agent's requests, and without its priority", func() error {

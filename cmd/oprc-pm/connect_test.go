@@ -25,7 +25,7 @@ func TestConnectCluster(t *testing.T) { inBubble(t, testConnectCluster) }
 
 func testConnectCluster(t *testing.T) {
 	server := startNode(t)
-	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 	create := []string{"create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m"}
 	r := oprc(t, server, "", create...).want(t, cli.ExitOK)
 	contains(t, r.err, "cluster/edge Healthy", "edge/kubeconfig", "oprc-pm clusters access edge")
@@ -51,7 +51,7 @@ func testConnectCluster(t *testing.T) {
 func startShopOnEdge(t *testing.T) (server, file string) {
 	t.Helper()
 	server = startNode(t)
-	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 	oprc(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, cli.ExitOK)
 	file = shopWith("target_envs: [edge]")
 	oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -122,7 +122,7 @@ func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	proxy, lifted := relayTo(to), make(chan result, 1)
 	lift := sync.OnceFunc(func() { lifted <- oprc(t, server, former, "apply", "-f", "-") })
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == client.Resource(client.Deployments, "D", "plan") {
+		if r.URL.Path == client.APIPath(client.Deployments, "D", "plan") {
 			lift()
 		}
 		proxy.ServeHTTP(w, r)

@@ -68,7 +68,7 @@ func TestAdviceForGuardDropped(t *testing.T) { inBubble(t, testAdviceForGuardDro
 
 func testAdviceForGuardDropped(t *testing.T) {
 	s, cluster := startDirect(t)
-	cluster.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "pm:2", Waiting: "ImagePullBackOff"}}})
+	cluster.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "pm:2", WaitingReason: "ImagePullBackOff"}}})
 	s.feed(cli.ExitOK, "apply --wait", strings.Replace(directTill, ", backup: {interval: 24h, changes: true}", "", 1))
 	v := s.awaitVerdict("s000", model.ReasonGuardDropped)
 	if contains(t, v.Message, "image pm:2 cannot be pulled"); v.Level != model.VerdictWarning {

@@ -24,7 +24,7 @@ func testAClassAtEverySite(t *testing.T) {
 		return r.out + r.err
 	}
 	for _, name := range []string{"shop-1", "shop-2"} {
-		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), site.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}

@@ -70,7 +70,7 @@ func runExample(t *testing.T, file string) {
 // startNodeOnPlatform starts a node with the two clusters of dev --as platform, and returns its URL.
 func startNodeOnPlatform(t *testing.T) string {
 	t.Helper()
-	secrets, platform := t.TempDir(), sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})
+	secrets, platform := t.TempDir(), sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})
 	node, _ := startNodeWith(t, func(c *config.Config) {
 		c.CRM.SecretsDir = secrets
 		clear(c.CRM.Clusters)

@@ -41,7 +41,7 @@ func startShops(t *testing.T) *shops {
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Backup.Directory = secrets, backups })
 	s := &shops{t, "http://" + node.Addresses().HTTPAddr, map[string]*sim.Server{}, node}
 	for _, name := range []string{"a", "b", "c"} {
-		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), site.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func testCommandsForManyClusters(t *testing.T) {
 	contains(t, s.run(cli.ExitFailure, "invoke till sell --object o --all-clusters"),
 		`{"cluster":"a","status":"APP_ERROR","error":"no paper`, `"calls":2`, `{"cluster":"c","status":"OFFLINE"}`, "offline: c", "failed: a")
 
-	s.sites["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "example.com/till:2", Waiting: "CrashLoopBackOff"}}})
+	s.sites["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "example.com/till:2", WaitingReason: "CrashLoopBackOff"}}})
 	contains(t, s.run(cli.ExitFailure, "rollout restart till --functions --all-clusters --wait=1s"), "failed: a", "not tried: b")
 }
 

@@ -67,7 +67,7 @@ func TestExamplesHoldNoCredentials(t *testing.T) {
 // startTwoPlatformClusters returns a node that may use the Kubernetes of the clusters east and west.
 func startTwoPlatformClusters(t *testing.T) (server string, clusters []*sim.Server) {
 	t.Helper()
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})
 	dir := t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = dir })
 	server = "http://" + node.Addresses().HTTPAddr

@@ -46,7 +46,7 @@ func awaitNoDeployment(t *testing.T, server, key string) {
 	defer c.Close()
 	waitFor(t, "deployment/"+key+" is gone", func() error {
 		d, err := c.GetDeployment(t.Context(), key)
-		if client.NotFound(err) {
+		if client.IsNotFound(err) {
 			return nil
 		}
 		if err != nil {

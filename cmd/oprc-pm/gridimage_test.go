@@ -45,7 +45,7 @@ func TestOnlyARestartChangesTheImage(t *testing.T) { inBubble(t, testOnlyARestar
 
 func testOnlyARestartChangesTheImage(t *testing.T) {
 	s, sites := startOlderGrids(t, 1)
-	sites[0].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: crmImage, Waiting: "ImagePullBackOff"}}})
+	sites[0].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: crmImage, WaitingReason: "ImagePullBackOff"}}})
 	s.release(cli.ExitOK, "2", withCheck)
 	s.wantGrid("s000", "odgm:old")
 	s.run(cli.ExitOK, "objects backups till --cluster s000 --now")
@@ -68,7 +68,7 @@ func TestADataGridGetsItsFormerImageBack(t *testing.T) {
 
 func testADataGridGetsItsFormerImageBack(t *testing.T) {
 	s, sites := startOlderGrids(t, 3)
-	sites[0].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: crmImage, Waiting: "CrashLoopBackOff"}}})
+	sites[0].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: crmImage, WaitingReason: "CrashLoopBackOff"}}})
 	contains(t, s.run(cli.ExitFailure, restartIfDue+" --wave 3"), "from before the new image", "serves with odgm:old again: container crashed", "not tried: s001,s002")
 	s.wantGrid("s000", "odgm:old pm:1 failed with "+crmImage)
 	s.wantGrid("s001", "odgm:old")

@@ -36,7 +36,7 @@ deployments:
 // startCallable returns a node whose simulated platform runs callableShop.
 func startCallable(t *testing.T, changes ...func(*config.Config)) (server string, edge *sim.Server) {
 	t.Helper()
-	edge = startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	edge = startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func testInvoke(t *testing.T) {
 	edge.SetFaults(sim.Faults{Calls: []string{"invoke"}, DropReply: true})
 	contains(t, run(cli.ExitUnavailable, "", "invoke counter ping"), "the method may have run")
 
-	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "ImagePullBackOff"}}})
+	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", WaitingReason: "ImagePullBackOff"}}})
 	run(cli.ExitOK, strings.NewReplacer("name: shop", "name: late", "key: counter", "key: c2", "key: box", "key: b2", "key: mixed", "key: m2").Replace(callableShop), "apply -f -")
 	waitFor(t, "a unit that does not run is explained", func() error {
 		return lacks(run(cli.ExitConflict, "", "invoke b2 put --object b"), "oprc-pm rollout status b2")

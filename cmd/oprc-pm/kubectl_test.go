@@ -51,7 +51,7 @@ func startKubectlSite(t *testing.T, mode config.AuthMode) *kubectlSite {
 	k.server, k.plain = "https://"+node.Addresses().HTTPSAddr, "http://"+node.Addresses().HTTPAddr
 	k.transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}}
 	k.agentSite = &agentSite{t: t, kubeconfig: filepath.Join(dir, "kubeconfig"), cfg: agent.Config{
-		Cluster: "shop", Version: "test", Servers: []string{k.plain}, Dir: dir, CRM: "127.0.0.1:1", Logger: slog.New(slog.DiscardHandler),
+		Cluster: "shop", Version: "test", Servers: []string{k.plain}, Dir: dir, CRMAddr: "127.0.0.1:1", Logger: slog.New(slog.DiscardHandler),
 	}}
 	mock := httptest.NewServer(http.HandlerFunc(k.serve))
 	t.Cleanup(mock.Close)

@@ -106,7 +106,7 @@ func TestLegacyClients(t *testing.T) {
 	t.Cleanup(gateway.Close)
 	t.Cleanup(compiler.Close)
 	s, _ := startNodeWith(t, func(c *config.Config) {
-		c.Compatible, c.Server.StaticDir, c.Gateway.URL = config.CompatibleField, pages, gateway.URL
+		c.Compatible, c.Server.StaticDir, c.Gateway.URL = config.CompatibleWithLegacy, pages, gateway.URL
 		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = compiler.URL, t.TempDir()
 	})
 	server := "http://" + s.Addresses().HTTPAddr

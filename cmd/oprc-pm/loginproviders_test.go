@@ -24,7 +24,7 @@ func TestLoginAtProviders(t *testing.T) {
 	for _, group := range []string{"staff", "/staff/Site Reliability", "shop/platform", "shop:ops", ids[199]} {
 		oprc(t, "", "", "access", "grant", "viewer", "group/corp:"+group, "--data-dir", s.data).want(t, cli.ExitOK)
 	}
-	type answers = testissuer.Answers
+	type answers = testissuer.Behavior
 	const none, tooMany = "it sent no claim groups", "more groups than its tokens hold"
 	for name, c := range map[string]struct {
 		answers answers
@@ -44,7 +44,7 @@ func TestLoginAtProviders(t *testing.T) {
 		"UserInfo of another person": {answers{Subject: "ann", UserInfo: `{"sub":"bob","groups":["staff"]}`}, "not about this person"},
 	} {
 		t.Log(name) // one node and one home: the cases take turns
-		s.provider.Replay(c.answers)
+		s.provider.SetBehavior(c.answers)
 		got := s.login().want(t, cli.ExitOK)
 		if c.missing == "" {
 			s.run("get", "packages").want(t, cli.ExitOK)
@@ -72,7 +72,7 @@ func TestDeviceLoginOutlastsABusyIssuer(t *testing.T) {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			t.Parallel()
 			s := newSignedOn(t)
-			s.provider.Replay(testissuer.Answers{Failures: []int{status}})
+			s.provider.SetBehavior(testissuer.Behavior{FailureStatuses: []int{status}})
 			s.login("--device").want(t, cli.ExitOK)
 		})
 	}
@@ -81,7 +81,7 @@ func TestDeviceLoginOutlastsABusyIssuer(t *testing.T) {
 func TestGrantCommandCanBePasted(t *testing.T) {
 	t.Parallel()
 	s := newSignedOn(t)
-	s.provider.Replay(testissuer.Answers{Subject: "auth0|64af0"})
+	s.provider.SetBehavior(testissuer.Behavior{Subject: "auth0|64af0"})
 	const want = "oprc-pm access grant viewer 'corp:auth0|64af0'"
 	contains(t, s.login().want(t, cli.ExitOK).err, want)
 	contains(t, s.run("get", "packages").want(t, cli.ExitFailure).err, want)

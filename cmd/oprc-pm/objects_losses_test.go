@@ -292,7 +292,7 @@ func (s *shops) newMachine(old *agentSite) *agentSite {
 	check(s.T, a.WriteKubeconfig(a.kubeconfig))
 	ticket := exchange(s.T, http.MethodPost, s.server+"/api/v1/clusters/s000/agent", "application/json", `{"replace": true}`)
 	contains(s.T, ticket, `"restores":[{"deployment":"till","until":"`)
-	a.cfg.Token, a.cfg.Dir, a.cfg.CRM = agentToken.FindString(ticket), s.TempDir(), strings.TrimPrefix(a.GRPCURL(), "http://")
+	a.cfg.Token, a.cfg.Dir, a.cfg.CRMAddr = agentToken.FindString(ticket), s.TempDir(), strings.TrimPrefix(a.GRPCURL(), "http://")
 	a.applyAgent("pm:1")
 	return a
 }
@@ -336,7 +336,7 @@ func testAdviceForObjectRestoreStuck(t *testing.T) {
 	a := s.newMachine(old)
 	a.start()
 	s.await("get events", model.ReasonStartedEmpty)
-	a.SetFaults(sim.Faults{Volumes: platform.NeverBinds})
+	a.SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
 	v := s.awaitVerdict("s000", model.ReasonRestoreStuck)
 	if a.wantPrice("p0", 0); !v.Fails() {
 		t.Errorf("got %+v, want a failure", v)

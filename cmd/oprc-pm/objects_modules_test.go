@@ -45,7 +45,7 @@ func playModule(t *testing.T, seed uint64) {
 	}
 	for range 2 {
 		for range 300 {
-			if id := draw(); objects.Addressable(id) && want[id] != nil && !deleted[id] && random.IntN(3) == 0 {
+			if id := draw(); objects.IsAddressable(id) && want[id] != nil && !deleted[id] && random.IntN(3) == 0 {
 				want[id], deleted[id] = nil, true
 				check(t, shard.Delete(id))
 			} else {
@@ -63,7 +63,7 @@ func playModule(t *testing.T, seed uint64) {
 		if got, err := shard.ModuleGet(id, "Key"); err != nil || !bytes.Equal(got, value) {
 			t.Errorf("%q: got %.40q, %v, want %.40q", id, got, err, value)
 		}
-		if _, _, err := shard.Get(id); objects.Addressable(id) && (err != nil) != deleted[id] {
+		if _, _, err := shard.Get(id); objects.IsAddressable(id) && (err != nil) != deleted[id] {
 			t.Errorf("%q: the gateway answers %v; deleted: %t", id, err, deleted[id])
 		}
 	}

@@ -211,12 +211,12 @@ func (h *priceHistory) depose(ctx context.Context, a *agentSite) {
 	n, err := kube.Open(kube.Config{Kubeconfig: a.kubeconfig, Dial: a.cfg.Dial, NoProxy: true})
 	check(h.T, err)
 	old := &deposedLeader{Store: h.node.Store(), since: time.Now(), cluster: a.cfg.Cluster, namespace: n, freezeAt: h.random.IntN(8)}
-	courier := publications.NewCourier(publications.Deps{
+	courier := publications.NewDistributor(publications.Deps{
 		Archive: &backup.Archive{
 			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir)}}, Store: old, Logger: slog.New(slog.DiscardHandler),
-			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
+			TempDir: func() (string, error) { return dir, nil }, SpareBytes: func(string) (int64, error) { return 1 << 30, nil },
 		},
-		Grids: grids.NewService(h.node.Store(), old, nil, metrics.NewSet()), Changed: func(string) {}, Metrics: metrics.NewSet(),
+		Grids: grids.NewService(h.node.Store(), old, nil, metrics.NewSet()), OnChange: func(string) {}, Metrics: metrics.NewSet(),
 	})
 	h.running.Go(func() {
 		defer n.Close()

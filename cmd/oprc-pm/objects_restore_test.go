@@ -43,7 +43,7 @@ func testAReleaseIsTakenBackWithItsObjects(t *testing.T) {
 	contains(t, run(cli.ExitUsage, "", "objects restore cart --from-backup before-2"), "(before-2, 30 objects, made ", "nothing was restored")
 
 	// Without room for a second claim, the restore waits.
-	edge.SetFaults(sim.Faults{Volumes: platform.NeverBinds})
+	edge.SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
 	followed := make(chan result)
 	go func() {
 		followed <- oprc(t, server, "yes\n", "objects", "restore", "cart", "--from-backup", "before-2")

@@ -85,7 +85,7 @@ func testSeveralDeploymentsAreRestored(t *testing.T) {
 	contains(t, s.run(cli.ExitOK, "rollout undo stock --wait=10m"), "group shop (cart, prices, stock) Complete", "warning: deployment/prices: group shop was rolled back")
 
 	// Another restore of stock hangs in c, so cart must stay as it is there.
-	s.sites["c"].SetFaults(sim.Faults{Volumes: platform.NeverBinds})
+	s.sites["c"].SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
 	s.run(cli.ExitOK, "objects backups stock --cluster c --now")
 	followed := make(chan result)
 	go func() {

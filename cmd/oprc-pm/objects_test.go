@@ -48,11 +48,11 @@ func (w withObjects) run(code int, stdin, line string) result {
 // held starts a subcommand of objects, and returns once the data grid holds a call after some have passed.
 func (w withObjects) held(method string, after int, line string) *background {
 	w.t.Helper()
-	before := w.edge.Counts()[sim.ObjectHeld]
-	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: method, After: after, Hold: true}})
+	before := w.edge.Counts()[sim.BlockedObjectCall]
+	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: method, AfterCalls: after, Block: true}})
 	b := inBackground(w.t, []string{"OPRC_SERVER=" + w.server}, strings.Fields("objects "+line)...)
 	waitFor(w.t, "the data grid holds a call", func() error {
-		if w.edge.Counts()[sim.ObjectHeld] == before {
+		if w.edge.Counts()[sim.BlockedObjectCall] == before {
 			return fmt.Errorf("it holds none, and the command said %q", b.err.String())
 		}
 		return nil
@@ -148,7 +148,7 @@ func TestImportNamesWhatFails(t *testing.T) { inBubble(t, testImportNamesWhatFai
 func testImportNamesWhatFails(t *testing.T) {
 	w := startWithObjects(t)
 	// An import must not list, which is slow in a large shard.
-	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Cut: true}})
+	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Disconnect: true}})
 	w.run(cli.ExitOK, numbered(failuresByName+2)+`{"id":"gone"}`, "import box -f -")
 	w.edge.SetFaults(sim.Faults{})
 	if err := w.edge.Gateway().Delete("shop.Box", "gone"); err != nil {
@@ -216,7 +216,7 @@ func testImportsAndExportsThatBreak(t *testing.T) {
 	}
 	onlyFile(t, file, "former")
 
-	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", After: 10, Cut: true}})
+	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", AfterCalls: 10, Disconnect: true}})
 	contains(t, w.run(cli.ExitFailure, "", "export box -f "+file).err, "the export is not whole")
 	onlyFile(t, file, "former")
 

@@ -28,7 +28,7 @@ func TestModulesOverEtcd(t *testing.T) {
 	const named, unnamed = wasmHeader + "named", "unnamed"
 	text := fmt.Sprintf("name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: %q}}]", writeBelow(t, t.TempDir(), "a.wasm", named))
 	oprc(t, start(firstDir), text, "apply", "-f", "-").want(t, cli.ExitOK)
-	if _, err := modules.Below(firstDir).Keep([]byte(unnamed)); err != nil {
+	if _, err := modules.FolderUnder(firstDir).PutBytes([]byte(unnamed)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -40,7 +40,7 @@ func TestModulesOverEtcd(t *testing.T) {
 		return nil
 	})
 	waitFor(t, "the module on the second node", func() error {
-		if !modules.Below(secondDir).Has(modules.IDOf([]byte(named))) {
+		if !modules.FolderUnder(secondDir).Has(modules.IDOf([]byte(named))) {
 			return modules.ErrMissing
 		}
 		return nil

@@ -53,7 +53,7 @@ func TestRehearse(t *testing.T) {
 	contains(t, r.out, "lose oaas-2: done after ", "D            lost   oaas-2", "1 deployment runs in fewer places than wanted:\n", "1 of 2", "This does harm: ", "1 deployment would run in fewer places than wanted.\n")
 	r = oprc(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, cli.ExitFailure)
 	var report rehearse.Report
-	if err := json.Unmarshal([]byte(r.out), &report); err != nil || len(report.Steps) != 1 || len(report.Steps[0].Units) != 1 || !report.Harm {
+	if err := json.Unmarshal([]byte(r.out), &report); err != nil || len(report.Steps) != 1 || len(report.Steps[0].Units) != 1 || !report.Harmful {
 		t.Errorf("JSON: %v\n%s", err, r.out)
 	}
 
@@ -82,7 +82,7 @@ func TestRehearseAsReader(t *testing.T) {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, stdin, args...)
 	}
 	for _, name := range []string{"edge-1", "edge-2"} {
-		s := sim.StartFor(t, sim.Config{Name: name})
+		s := sim.StartForTest(t, sim.Config{Name: name})
 		with(admin, "", "create", "cluster", name, "--url", s.URL(), "--wait=1m").want(t, cli.ExitOK)
 	}
 	with(admin, shopWith("target_envs: [edge-1], failover: {enabled: true}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -140,7 +140,7 @@ func TestRehearseBesideANode(t *testing.T) {
 			report.Steps[s].Seconds = 0 // pauses are jittered
 		}
 	}
-	if diff := cmp.Diff(alone, beside); diff != "" || len(beside.Steps) != 2 || !beside.Harm {
+	if diff := cmp.Diff(alone, beside); diff != "" || len(beside.Steps) != 2 || !beside.Harmful {
 		t.Errorf("-command line +node:\n%s\n%s", diff, body)
 	}
 }

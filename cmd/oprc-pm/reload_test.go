@@ -381,7 +381,7 @@ func (n *configured) connect(count int) {
 // Each setting that the reference marks applies while the node runs.
 func TestReread(t *testing.T) {
 	t.Parallel()
-	keys := config.Rereadable()
+	keys := config.ReloadableKeys()
 	if len(keys) != len(rereadable) {
 		t.Errorf("%d settings apply at SIGHUP, and %d are tested", len(keys), len(rereadable))
 	}

@@ -35,7 +35,7 @@ func testRestartFunctions(t *testing.T) {
 		"deployment/box in cluster edge: all pods are replaced", "deployment/mixed in cluster edge: all pods are replaced")
 	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":2`)
 
-	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
+	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", WaitingReason: "CrashLoopBackOff"}}})
 	run(cli.ExitOK, "rollout restart box --functions")
 	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=5s").want(t, cli.ExitUnavailable).err,
 		"old pods may still run: deployment/box in cluster edge: container crashed")

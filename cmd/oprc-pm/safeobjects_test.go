@@ -26,7 +26,7 @@ type edgeSites struct {
 func startEdgeSites(t *testing.T, changes ...func(*config.Config)) *edgeSites {
 	t.Helper()
 	s, secrets := &edgeSites{t: t, sims: map[string]*sim.Server{}}, t.TempDir()
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})
 	node, _ := startNodeWith(t, func(c *config.Config) {
 		c.CRM.SecretsDir = secrets
 		for _, change := range changes {
@@ -136,7 +136,7 @@ func testDrainOfARedundantClassNamesTheWayOn(t *testing.T) {
 // Fault: Every round trip to a cluster's CRM and to its Kubernetes takes at least 600 ms.
 // Expected: The access is detected, and a persistent class with a module gets its volume and answers.
 func TestFarCluster(t *testing.T) { // not parallel: its calls have real deadlines, and the tests in bubbles take both processors
-	far := startSim(t, sim.Config{Name: "far", Platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})})
+	far := startSim(t, sim.Config{Name: "far", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: 10 * time.Millisecond})})
 	relay := func(url string) string {
 		p := testetcd.NewProxy(t, strings.TrimPrefix(url, "http://"))
 		p.Slow(300 * time.Millisecond)

@@ -30,7 +30,7 @@ type twoGrids struct {
 func startTwoGrids(t *testing.T) twoGrids {
 	t.Helper()
 	w := twoGrids{T: t, clusters: map[string]*sim.Server{}}
-	platform, secrets := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond}), t.TempDir()
+	platform, secrets := sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond}), t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
 	w.server = "http://" + node.Addresses().HTTPAddr
 	for _, name := range []string{"east", "west"} {
@@ -178,7 +178,7 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 			w := startTwoGrids(t)
 			w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, cli.ExitOK)
 			whole := w.fill("o")
-			w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", Waiting: "ImagePullBackOff"}}})
+			w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", WaitingReason: "ImagePullBackOff"}}})
 			w.run("drain east").want(t, cli.ExitOK)
 			waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
 			equal(t, w.export(), whole)
@@ -249,13 +249,13 @@ func testAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
 			t.Errorf("got a count:\n%s", got)
 		}
 	}
-	east.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", After: 2, Cut: true}})
+	east.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", AfterCalls: 2, Disconnect: true}})
 	broken(w.export(), "the connection to the data grid ended")
 
-	east.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", After: 2, Hold: true}})
+	east.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", AfterCalls: 2, Block: true}})
 	got := make(chan string, 1)
 	go func() { got <- w.export() }()
-	waitFor(t, "the data grid holds a call", func() error { return lacks(fmt.Sprint(east.Counts()[sim.ObjectHeld] > 0), "true") })
+	waitFor(t, "the data grid holds a call", func() error { return lacks(fmt.Sprint(east.Counts()[sim.BlockedObjectCall] > 0), "true") })
 	if err := east.EvictGrid(east.Units()[0].Unit.ID); err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,7 @@ func userLines(t *testing.T, server string) map[string]string {
 	}
 	defer func() { _ = in.Close() }()
 	lines := map[string]string{}
-	if _, err := export.EachAsked(in, func(a export.Asked) error {
+	if _, err := export.EachUserDocument(in, func(a export.UserDocument) error {
 		lines[export.Label(a.Kind, a.Name)] = string(a.Text)
 		return nil
 	}); err != nil {

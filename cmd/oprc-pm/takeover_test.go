@@ -41,12 +41,12 @@ func newLegacyPlatform(t *testing.T, clusters ...string) *legacyPlatform {
 	servers := testetcd.Start(t, 1)
 	f := &legacyPlatform{
 		t: t, etcd: servers.Client(), prefix: "/oaas/pm/", clusters: map[string]*sim.Server{},
-		platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond}),
+		platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: 10 * time.Millisecond}),
 		environ:  []string{"STORAGE_TYPE=etcd", "ETCD_ENDPOINTS=" + servers.Endpoints()[0]},
 	}
 	config := "crm:\n  health_check_interval: 1s\n  drift: {interval: 1s}\n  clusters:\n"
 	for _, name := range clusters {
-		f.clusters[name] = sim.StartFor(t, sim.Config{Name: name, Platform: f.platform})
+		f.clusters[name] = sim.StartForTest(t, sim.Config{Name: name, Platform: f.platform})
 		access := filepath.Join(t.TempDir(), "kubeconfig")
 		if err := f.clusters[name].WriteKubeconfig(access); err != nil {
 			t.Fatal(err)
@@ -116,7 +116,7 @@ func (f *legacyPlatform) deploy(key, image string, clusters ...string) {
 			},
 			ODGM: &model.UnitODGM{Collections: []string{"shop.Cart"}, EnvNodeIDs: nodes, NodeID: nodes[cluster][0]},
 		}
-		if err := f.clusters[cluster].Inject(unit); err != nil {
+		if err := f.clusters[cluster].InjectUnit(unit); err != nil {
 			f.t.Fatal(err)
 		}
 		f.write("deployments/"+key+"/clusters/"+cluster, unit.ID)
@@ -172,7 +172,7 @@ func (f *legacyPlatform) untouched() {
 		}
 	}
 	if got := f.platform.Lost("shop.Cart"); got != (sim.Losses{}) {
-		f.t.Errorf("lost %+v, want nothing; ended: %+v", got, f.platform.Ended())
+		f.t.Errorf("lost %+v, want nothing; ended: %+v", got, f.platform.EndedGrids())
 	}
 }
 

@@ -137,7 +137,7 @@ func TestAnEndingCertificateIsAnEvent(t *testing.T) {
 	t.Parallel()
 	dir := madePKI(t)
 	node := filepath.Join(dir, "n1")
-	_, err := pki.Folder{Path: dir, Now: func() time.Time { return time.Now().AddDate(0, 0, -351) }}.Renew(node, nil, pki.CertificateLife)
+	_, err := pki.Folder{Path: dir, Now: func() time.Time { return time.Now().AddDate(0, 0, -351) }}.Renew(node, nil, pki.CertificateLifetime)
 	check(t, err)
 	service, _ := secureNode(t, dir)
 	s := shops{T: t, server: "http://" + service.Addresses().HTTPAddr}

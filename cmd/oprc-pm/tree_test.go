@@ -68,7 +68,7 @@ func testTreeFollowsARollout(t *testing.T) {
 func TestTreeOfAChangeInPlace(t *testing.T) { inBubble(t, testTreeOfAChangeInPlace) }
 
 func testTreeOfAChangeInPlace(t *testing.T) {
-	edge := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	edge := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func testTreeOfAChangeInPlace(t *testing.T) {
 		"ImagePullBackOff": "cannot be pulled", "CrashLoopBackOff": "container crashed", "Unschedulable": "no node has room", "FailedCreate": "exceeded quota",
 	} {
 		image := "img:" + strings.ToLower(waiting)
-		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
+		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, WaitingReason: waiting, Message: why}}})
 		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, cli.ExitOK)
 		waitForTree(t, server, "failing    1  edge", "! function f: FAILING 1/1 (pods of "+image+")", why)
 	}

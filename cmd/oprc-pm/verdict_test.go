@@ -59,7 +59,7 @@ func startWithoutLeader(t *testing.T) (_ *shops, record func(model.UnitStatus)) 
 	return s, func(u model.UnitStatus) {
 		in := status.Input{
 			Records: []model.UnitStatus{u}, Progress: &model.RolloutStatus{Phase: model.RolloutComplete, Generation: 1},
-			Desired: status.Desired{Plan: plan.Plan{Selection: "all", Units: []model.DeploymentUnit{{ID: u.ID, TargetCluster: "a"}}}},
+			Desired: status.Desired{Plan: plan.Plan{SiteSelection: "all", Units: []model.DeploymentUnit{{ID: u.ID, TargetCluster: "a"}}}},
 			Known:   func(string) bool { return true }, Outage: func(string) *status.Outage { return nil },
 			Site: func(string) rollout.Site { return rollout.Site{} }, Capabilities: func(string) plan.Capabilities { return plan.Capabilities{} },
 		}

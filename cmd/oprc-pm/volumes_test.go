@@ -25,7 +25,7 @@ func TestPersistentClass(t *testing.T) { inBubble(t, testPersistentClass) }
 
 func testPersistentClass(t *testing.T) {
 	// The platform's clock is behind, so that its claim is older than the second deployment.
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Now: func() time.Time { return time.Now().Add(-10 * time.Second) }})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond, Now: func() time.Time { return time.Now().Add(-10 * time.Second) }})
 	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {

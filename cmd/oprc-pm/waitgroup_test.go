@@ -106,7 +106,7 @@ func TestATimeoutNamesTheFailingMember(t *testing.T) { inBubble(t, testATimeoutN
 func testATimeoutNamesTheFailingMember(t *testing.T) {
 	s := startShops(t)
 	s.startGroup("wave: 1")
-	s.sites["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "example.com/stock:2", Waiting: "CrashLoopBackOff"}}})
+	s.sites["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "example.com/stock:2", WaitingReason: "CrashLoopBackOff"}}})
 	s.applyStore("1 2", "group: shop, wave: 1")
 	// The wait is short, because the simulated CRM looks at a failing class 200 times a second.
 	for _, verb := range []string{"status", "resume"} {

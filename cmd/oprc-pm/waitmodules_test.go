@@ -19,7 +19,7 @@ import (
 func TestWaitForModules(t *testing.T) { inBubble(t, testWaitForModules) }
 
 func testWaitForModules(t *testing.T) {
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Delays: sim.PlatformDelays{Compile: 10 * time.Minute}})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond, Delays: sim.PlatformDelays{Compile: 10 * time.Minute}})
 	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {

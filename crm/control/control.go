@@ -42,17 +42,17 @@ type Fleet interface {
 
 // Config holds the settings of the components.
 type Config struct {
-	// Local are the clusters in this node's configuration. The node registers them when it becomes
-	// the leader.
-	Local []model.Cluster
-	// Guessed names the clusters in Local whose protocol is not configured.
-	Guessed  []string
-	Policy   plan.Policy
-	Health   health.Config
-	Dispatch dispatch.Config
-	Failover failover.Config
-	Drift    drift.Config
-	Runtimes runtimes.Config
+	// LocalClusters are the clusters in this node's configuration. The node registers them when it becomes the leader.
+	LocalClusters []model.Cluster
+	// ClustersWithoutProtocol names the clusters in LocalClusters whose protocol is not configured, and so must be
+	// detected.
+	ClustersWithoutProtocol []string
+	Policy                  plan.Policy
+	Health                  health.Config
+	Dispatch                dispatch.Config
+	Failover                failover.Config
+	Drift                   drift.Config
+	Runtimes                runtimes.Config
 }
 
 // DefaultConfig returns the defaults, without any cluster.
@@ -70,40 +70,47 @@ func DefaultConfig() Config {
 // Deps holds a Control's dependencies; Store, Fleet, Inventory, Logger and Metrics are required.
 type Deps struct {
 	Store Store
-	// Fleet is kept in sync with the clusters while Follow runs.
+	// Fleet is kept in sync with the clusters while RunFleetSync runs.
 	Fleet Fleet
-	// Inventory is run by its owner, on every node.
+	// Inventory is the in-memory view of clusters and units. The caller runs it on every node; Control does not start
+	// it.
 	Inventory *inventory.Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
 	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
 	AllUpgraded func() error
-	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
-	// has. It may be nil.
+	// MissingModule returns an error if one of the URLs points to a WebAssembly module that this control plane should
+	// store, but that no node has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
-	// Backups is dispatch.Deps.Backups.
+	// Backups returns the state of a deployment's scheduled backups. It is passed on to dispatch.Deps.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
-	// DestinationTrouble is dispatch.Deps.DestinationTrouble.
-	DestinationTrouble func() string
-	// BackupFailures is dispatch.Deps.BackupFailures.
+	// BackupDestinationProblem returns why default backups cannot begin, or "". It is passed on to dispatch.Deps.
+	BackupDestinationProblem func() string
+	// BackupFailures returns why a deployment's last scheduled backup failed, by cluster. It is passed on to
+	// dispatch.Deps.
 	BackupFailures func(deployment string) map[string]string
-	// AddLosses and AddDeliveries are those of dispatch.Deps.
+	// AddLosses adds the number of unresolved data losses to a deployment's unit records, and AddDeliveries adds the
+	// progress of its publications. Both are passed on to dispatch.Deps.
 	AddLosses, AddDeliveries func(deployment string, units []model.UnitStatus)
-	// BackUpBefore is dispatch.Deps.BackUpBefore.
+	// BackUpBefore backs up a deployment's objects in a cluster that is about to get a revision. It is passed on to
+	// dispatch.Deps.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
-	// Rescue is dispatch.Deps.Rescue.
-	Rescue func(ctx context.Context, deployment, cluster string) (string, error)
-	// Agent is health.Deps.Agent.
-	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
+	// BackUpFullVolume backs up a deployment's objects in a cluster whose volume was full, and returns the id of the
+	// backup. It is passed on to dispatch.Deps.
+	BackUpFullVolume func(ctx context.Context, deployment, cluster string) (string, error)
+	// AgentStatus returns the status of a site's agent. It is passed on to the health monitor; see health.Deps.
+	AgentStatus func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times; nil means time.Now.
 	Now func() time.Time
-	// Lag is run while this node leads. If it is nil, the leader never lags.
-	Lag *lag.Meter
+	// LagMeter measures how long this process is stalled. It runs while this node is the leader. If it is nil, the lag
+	// counts as 0.
+	LagMeter *lag.Meter
 }
 
-// Control connects the components of a leader run.
+// Control connects and runs the components that only the leader runs: the health monitor, the dispatcher, failover,
+// drift detection and the runtime reporter.
 type Control struct {
 	cfg        Config
 	deps       Deps
@@ -133,30 +140,30 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	}
 	c := &Control{cfg: cfg, deps: deps, detected: newChangedClusters()}
 	c.identity.Store(&fenceIdentity{})
-	lagged := cmp.Or(deps.Lag, &lag.Meter{}).Total
+	lagged := cmp.Or(deps.LagMeter, &lag.Meter{}).Total
 	deps.Metrics.GetOrCreateGauge("oprc_crm_leader_lag_seconds_total", func() float64 { return lagged().Seconds() })
 	var err error
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
-		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm, Agent: deps.Agent,
-		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.IsBehind() },
+		Configured: c.configured, OnCallsAllowed: c.admitted, OnSettingDetected: c.detected.add, FenceIdentity: c.ownTerm, Agent: deps.AgentStatus,
+		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.HasBacklog() },
 		VolumesChanged: func(cluster string) { c.dispatcher.VolumesChanged(cluster) },
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)
 	}
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
-		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		AllUpgraded: deps.AllUpgraded, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
-		DestinationTrouble: deps.DestinationTrouble,
-		AddLosses:          deps.AddLosses, AddDeliveries: deps.AddDeliveries, Silence: c.monitor.Silence,
+		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, OnCallResult: c.monitor.ObserveTermResult,
+		Tracer: deps.Tracer, MissingModule: deps.MissingModule, ProbeSoon: c.monitor.ProbeSoon, Backups: deps.Backups,
+		AllUpgraded: deps.AllUpgraded, BackUpBefore: deps.BackUpBefore, BackUpFullVolume: deps.BackUpFullVolume, BackupFailures: deps.BackupFailures, LeaderLag: lagged,
+		BackupDestinationProblem: deps.BackupDestinationProblem,
+		AddLosses:                deps.AddLosses, AddDeliveries: deps.AddDeliveries, SinceLastAnswer: c.monitor.TimeSinceLastAnswer,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}
-	cfg.Failover.Confirm = max(cfg.Failover.Confirm, cfg.Health.Confirm())
-	cfg.Failover.Relook = max(cfg.Failover.Relook, cfg.Health.Relook())
-	cfg.Failover.SiteLag = cfg.Health.SiteLag()
+	cfg.Failover.MinLostTime = max(cfg.Failover.MinLostTime, cfg.Health.MaxDetectionSkew())
+	cfg.Failover.NewLeaderDelay = max(cfg.Failover.NewLeaderDelay, cfg.Health.MaxDetectionTime())
+	cfg.Failover.SiteProbeLag = cfg.Health.SiteProbeLag()
 	if c.failover, err = failover.New(cfg.Failover, failover.Deps{
 		Store: deps.Store, Inventory: deps.Inventory, Mover: c.dispatcher, ProbesRarely: c.monitor.ProbesRarely,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
@@ -170,8 +177,8 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	}
 	if c.drift, err = drift.New(cfg.Drift, drift.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Sink: findings{c.dispatcher},
-		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Listed: c.runtimes.Heard, Busy: c.dispatcher.IsBehind,
+		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, OnCallResult: c.monitor.ObserveTermResult,
+		OnRecordsListed: c.runtimes.ObserveRecords, IsLeaderBusy: c.dispatcher.HasBacklog,
 	}); err != nil {
 		return nil, fmt.Errorf("create drift controller: %w", err)
 	}
@@ -186,16 +193,16 @@ func (c *Control) PlanInput(deployment model.Deployment, pkg model.Package) plan
 	return c.dispatcher.PlanInput(deployment, pkg)
 }
 
-// Wake has a deployment reconciled, if this node leads.
-func (c *Control) Wake(deployment string) { c.dispatcher.Wake(deployment) }
+// QueueReconcile queues a deployment for reconciling. It does nothing unless this node is the leader.
+func (c *Control) QueueReconcile(deployment string) { c.dispatcher.QueueReconcile(deployment) }
 
 // admitted tells the dispatcher that a cluster may be called again.
 func (c *Control) admitted(cluster string) { c.dispatcher.WakeCluster(cluster) }
 
-// configured reports whether this node has the settings for a cluster. It does not if the cluster
-// comes from the configuration of other nodes and is missing from its own.
+// configured reports whether this node has the settings for a cluster. It returns false for a cluster that other nodes
+// registered from their configuration and that this node's configuration lacks.
 func (c *Control) configured(cluster model.Cluster) bool {
-	return cluster.ManagedBy != model.ManagedByConfig || slices.ContainsFunc(c.cfg.Local, func(local model.Cluster) bool {
+	return cluster.ManagedBy != model.ManagedByConfig || slices.ContainsFunc(c.cfg.LocalClusters, func(local model.Cluster) bool {
 		return local.Name == cluster.Name
 	})
 }
@@ -217,10 +224,10 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 	c.syncFleet()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if c.deps.Lag != nil {
-		wg.Go(func() { c.deps.Lag.Run(ctx) })
+	if c.deps.LagMeter != nil {
+		wg.Go(func() { c.deps.LagMeter.Run(ctx) })
 	}
-	// The dispatcher asks the monitor before its first call.
+	// Start the health monitor first, because the dispatcher asks its circuit breaker before every call.
 	wg.Go(c.monitor.Begin(ctx, term))
 	for _, part := range []func(context.Context, uint64){c.runDetection, c.dispatcher.Run, c.failover.Run, c.drift.Run, c.runtimes.Run} {
 		wg.Go(func() { part(ctx, term) })
@@ -231,19 +238,19 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 type findings struct{ dispatcher *dispatch.Dispatcher }
 
 func (f findings) Lost(cluster string, unit inventory.UnitRef) {
-	f.dispatcher.Observe(cluster, dispatch.Report{Unit: unit.Unit, Deployment: unit.Deployment, Lost: true})
+	f.dispatcher.Observe(cluster, dispatch.UnitReport{Unit: unit.Unit, Deployment: unit.Deployment, Lost: true})
 }
 
 func (f findings) Changed(cluster string, unit inventory.UnitRef, condition, message string) {
-	f.dispatcher.Observe(cluster, dispatch.Report{
+	f.dispatcher.Observe(cluster, dispatch.UnitReport{
 		Unit: unit.Unit, Deployment: unit.Deployment, Condition: condition, Message: message,
 	})
 }
 
-func (f findings) Found(cluster string, note crm.Note) { f.dispatcher.TakeOver(cluster, note) }
+func (f findings) Found(cluster string, note crm.Note) { f.dispatcher.AdoptUnit(cluster, note) }
 
-func (f findings) Unknown(cluster string) { f.dispatcher.ListNotes(cluster) }
+func (f findings) Unknown(cluster string) { f.dispatcher.RelistUnitNotes(cluster) }
 
 func (f findings) PollUnits(cluster string, on bool) { f.dispatcher.PollUnits(cluster, on) }
 
-func (f findings) Wake(deployment string) { f.dispatcher.Wake(deployment) }
+func (f findings) QueueReconcile(deployment string) { f.dispatcher.QueueReconcile(deployment) }

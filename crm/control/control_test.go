@@ -164,7 +164,7 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 		w.deploy("cart", func(d *model.Deployment) { d.TargetEnvs = w.names })
 		w.settled()
 		held := w.held()
-		if lost, err := w.sims["c0"].Lose(strings.Fields(held[0])[1]); err != nil || !lost {
+		if lost, err := w.sims["c0"].LoseUnit(strings.Fields(held[0])[1]); err != nil || !lost {
 			t.Fatalf("lose %s: %v, %v", held[0], lost, err)
 		}
 		until(t, "the unit is there again", func() bool { return slices.Equal(w.held(), held) }, w.history)
@@ -205,7 +205,7 @@ func TestCRMThatCannotListIsPolled(t *testing.T) {
 		w.deploy("cart", func(d *model.Deployment) { d.TargetEnvs = w.names })
 		w.settled()
 		held := w.held()
-		if _, err := w.sims["c0"].Lose(strings.Fields(held[0])[1]); err != nil {
+		if _, err := w.sims["c0"].LoseUnit(strings.Fields(held[0])[1]); err != nil {
 			t.Fatal(err)
 		}
 		until(t, "the unit is there again", func() bool { return slices.Equal(w.held(), held) }, w.history)
@@ -317,7 +317,7 @@ func TestOrphanIsRemoved(t *testing.T) {
 		held := w.held()
 		const another = "cart-aaaaaaaaaaaaaaa2"
 		for _, id := range []string{w.formerUnit("c0"), another, "foreign"} {
-			if err := w.sims["c0"].Inject(model.DeploymentUnit{ID: id, DeploymentKey: "x", PackageName: "shop", ClassKey: "Cart"}); err != nil {
+			if err := w.sims["c0"].InjectUnit(model.DeploymentUnit{ID: id, DeploymentKey: "x", PackageName: "shop", ClassKey: "Cart"}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -349,13 +349,13 @@ func TestDriftOverGRPC(t *testing.T) {
 		if diff := cmp.Diff(w.held(), held); diff != "" || len(w.events(drift.ReasonOrphanFound, "UnitLost")) > 0 {
 			t.Errorf("units that are looked at: got -, want +\n%s\n%s", diff, w.history())
 		}
-		if lost, err := w.sims["c1"].Lose(strings.Fields(held[0])[1]); err != nil || !lost {
+		if lost, err := w.sims["c1"].LoseUnit(strings.Fields(held[0])[1]); err != nil || !lost {
 			t.Fatalf("lose %s: %v, %v", held[0], lost, err)
 		}
 		until(t, "the lost unit is there again", func() bool { return slices.Equal(w.held(), held) }, w.history)
 		w.settled()
 		orphan := model.DeploymentUnit{ID: w.formerUnit("c1"), DeploymentKey: "x", PackageName: "shop", ClassKey: "Cart"}
-		if err := w.sims["c1"].Inject(orphan); err != nil {
+		if err := w.sims["c1"].InjectUnit(orphan); err != nil {
 			t.Fatal(err)
 		}
 		until(t, "the orphan is removed", func() bool { return len(w.events(drift.ReasonOrphanRemoved)) == 1 }, w.history)

@@ -38,7 +38,7 @@ func (c *Control) writeDetected(ctx context.Context, term uint64, name string) e
 	}
 	cluster := stored.cluster
 	client, _ := c.deps.Fleet.Client(name)
-	found := crm.FoundKubernetes(client)
+	found := crm.DetectedKubernetes(client)
 	switch {
 	case cluster.Protocol == model.ProtocolGRPC && cluster.Kubernetes == nil && found != nil:
 		cluster.DetectKubernetes(found)

@@ -43,7 +43,7 @@ func TestProtocolIsFoundOut(t *testing.T) {
 			url := w.serveSim(name, func(l net.Listener) sim.Endpoints { return sim.Endpoints{GRPC: l} })
 			w.crmCfg.Clusters[name] = crm.DefaultClusterConfig(name, url)
 		}
-		w.cfg.Guessed = []string{"c0", "found"}
+		w.cfg.ClustersWithoutProtocol = []string{"c0", "found"}
 		want := map[string]model.ClusterProtocol{
 			"c0": model.ProtocolHTTP, "found": model.ProtocolGRPC, "said": model.ProtocolHTTP, "made": model.ProtocolGRPC, "insisted": model.ProtocolHTTP,
 		}
@@ -83,7 +83,7 @@ func TestKubernetesIsFoundOut(t *testing.T) {
 		w.crmCfg.SecretsDir = t.TempDir()
 		servers := map[string]*sim.Server{}
 		for name, said := range map[string]*model.ClusterKubernetes{"edge": nil, "must": {}} {
-			servers[name] = sim.StartFor(t, sim.Config{Name: name, Network: w.network, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+			servers[name] = sim.StartForTest(t, sim.Config{Name: name, Network: w.network, Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 			w.put(model.Cluster{Name: name, BaseURL: servers[name].GRPCURL(), ManagedBy: model.ManagedByAPI, Kubernetes: said})
 		}
 		w.lead(1)

@@ -361,7 +361,7 @@ func TestNoTolerationAndSixOfTenDie(t *testing.T) {
 		w := newWorld(t, 10)
 		w.withoutRetries(w.names...)
 		// On a busy machine those that hang may be found out that much later than the one that refuses.
-		w.cfg.Health.Timeout, w.cfg.Failover.Confirm = 500*time.Millisecond, 8*time.Second
+		w.cfg.Health.Timeout, w.cfg.Failover.MinLostTime = 500*time.Millisecond, 8*time.Second
 		w.lead(1)
 		w.waitFor(model.ClusterHealthy, w.names...)
 		none := model.Duration("0s")
@@ -374,7 +374,7 @@ func TestNoTolerationAndSixOfTenDie(t *testing.T) {
 		placed, effects := w.placement(), len(w.effects())
 		w.faults(sim.Faults{Hang: true}, w.names[1:6])
 		w.refuse("c0")
-		w.passed(w.cfg.Failover.Confirm+time.Second, w.names[:6]...)
+		w.passed(w.cfg.Failover.MinLostTime+time.Second, w.names[:6]...)
 		if diff := cmp.Diff(w.placement(), placed); diff != "" || len(w.effects()) > effects {
 			t.Errorf("got %d units created or deleted, placement: got -, want +\n%s%s", len(w.effects())-effects, diff, w.history())
 		}

@@ -14,17 +14,17 @@ type fenceIdentity struct {
 	termBase uint64
 }
 
-// ownTerm returns the term to send to a CRM that has seen no other control plane.
+// ownTerm returns this control plane's name, and the term to send to a CRM that has seen no other control plane.
 func (c *Control) ownTerm(term uint64) (self string, own uint64) {
 	s := c.identity.Load()
 	return s.self, s.termBase + term
 }
 
-// fence returns the value to send to a cluster's CRM instead of the Raft term. A CRM refuses any
-// term below the highest that it has seen, and there are two ways for it to have seen more. Our
-// state may come from a Raft cluster with higher terms. Or the CRM may have obeyed another control
-// plane, whose terms are recorded with the cluster's health. These are added for this cluster only,
-// so that no CRM can affect the terms sent to other CRMs.
+// fence returns the fencing token to send to a cluster's CRM: the Raft term plus two offsets. A CRM refuses any term
+// below the highest that it has seen, and it may have seen a higher one for two reasons. First, our state may come from
+// a Raft cluster with higher terms; termBase covers that. Second, the CRM may have obeyed another control plane; the
+// offset for that is recorded in the cluster's health. It is added for this cluster only, so that no CRM can affect the
+// terms sent to other CRMs.
 func (c *Control) fence(cluster string, term uint64) uint64 {
 	_, own := c.ownTerm(term)
 	if view, known := c.deps.Inventory.Cluster(cluster); known && view.Health.Fence != nil {
@@ -33,8 +33,8 @@ func (c *Control) fence(cluster string, term uint64) uint64 {
 	return own
 }
 
-// readIdentity reads this control plane's identity from the current state. It retries until ctx
-// ends, and reports whether it succeeded. A restore starts a new run.
+// readIdentity reads this control plane's identity from the current state. It retries until ctx ends, and reports
+// whether it succeeded. Reading once per Run is enough, because restoring a backup starts a new Run.
 func (c *Control) readIdentity(ctx context.Context) bool {
 	for {
 		err := c.tryReadIdentity(ctx)

@@ -44,7 +44,7 @@ func TestFlappingCluster(t *testing.T) {
 		w.takeWritten()
 		begun := time.Now()
 		w.sims[flapping].SetSchedule(
-			sim.Step{For: sim.Duration(phase), Faults: sim.Faults{Refuse: true}}, sim.Step{For: sim.Duration(phase)})
+			sim.FaultStep{For: sim.Duration(phase), Faults: sim.Faults{Refuse: true}}, sim.FaultStep{For: sim.Duration(phase)})
 		// A busy machine may sleep through some phases: it goes on until it is found out.
 		found := false
 		until(t, "it has flapped for a while and was found flapping", func() bool {

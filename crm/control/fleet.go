@@ -37,11 +37,12 @@ func (s *changedClusters) take() []string {
 	return names
 }
 
-// Follow keeps the fleet in sync with the existing clusters until ctx ends. It runs on every node,
-// because followers also read from CRMs.
-func (c *Control) Follow(ctx context.Context) {
+// RunFleetSync keeps the fleet in sync with the existing clusters until ctx ends. It runs on every node, because
+// followers also read from CRMs.
+func (c *Control) RunFleetSync(ctx context.Context) {
 	changed := newChangedClusters()
-	// A sync reads all clusters, so a command that labels each of them must not cause one each time.
+	// A sync reads all clusters, so sync only after a change that affects a client. Otherwise labeling every cluster
+	// would cause one full sync per cluster.
 	var needsSync atomic.Bool
 	needsSync.Store(true)
 	unsubscribe := c.deps.Inventory.Subscribe(func(change inventory.Change) {
@@ -59,8 +60,9 @@ func (c *Control) Follow(ctx context.Context) {
 			c.syncFleet()
 		}
 		for _, name := range names {
-			// Retry probes and calls that found no client, or the previous one.
-			c.monitor.Renewed(name)
+			// Retry the probes and calls that failed because the cluster had no client yet, or still had its old
+			// client.
+			c.monitor.ClientRenewed(name)
 			c.dispatcher.WakeCluster(name)
 		}
 		if !wait.On(ctx, changed.wake) {
@@ -73,7 +75,8 @@ func sameSpec(change inventory.Change) bool {
 	return change.Before != nil && change.After != nil && reflect.DeepEqual(change.Before.Spec, change.After.Spec)
 }
 
-// sameClient reports whether a cluster has changed at most in what may run there, and when.
+// sameClient reports whether a cluster's client can stay in use after a change. That is the case if only metadata and
+// scheduling fields changed, such as labels, capacity or the window.
 func sameClient(change inventory.Change) bool {
 	connection := func(c model.Cluster) model.Cluster {
 		c.Meta, c.Labels, c.Environments, c.Weight, c.Capacity = model.Meta{}, nil, nil, nil, nil
@@ -83,8 +86,8 @@ func sameClient(change inventory.Change) bool {
 	return change.Before != nil && change.After != nil && reflect.DeepEqual(connection(change.Before.Spec), connection(change.After.Spec))
 }
 
-// syncFleet makes the fleet create, replace and drop clients. Both a leader run and Follow call it.
-// The calls are serialized, so that none uses an older view than the previous one.
+// syncFleet makes the fleet create, replace and drop clients. Both Run and RunFleetSync call it. The calls are
+// serialized, so that no call uses an older list of clusters than the previous call.
 func (c *Control) syncFleet() {
 	c.syncing.Lock()
 	defer c.syncing.Unlock()

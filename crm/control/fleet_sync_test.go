@@ -90,7 +90,7 @@ func TestOnlyAnotherConnectionSyncsTheFleet(t *testing.T) {
 		defer wg.Wait()
 		defer cancel()
 		wg.Go(func() { _ = inv.Run(ctx) })
-		wg.Go(func() { c.Follow(ctx) })
+		wg.Go(func() { c.RunFleetSync(ctx) })
 		cluster := model.Cluster{Name: "a", BaseURL: "http://127.0.0.1:1", ManagedBy: model.ManagedByAPI}
 		for _, step := range []struct {
 			name   string

@@ -69,7 +69,7 @@ func (w *world) lookRarely() {
 	w.cfg = DefaultConfig()
 	h, d := &w.cfg.Health, &w.cfg.Dispatch
 	h.Interval, h.OpenTimeout, h.RetryTimeout, h.MaxOpenInterval = time.Hour, 3*time.Hour, 3*time.Hour, 3*time.Hour
-	h.RecordDelay, d.SitesInterval, d.ProgressDeadline = time.Hour, time.Hour, 6*time.Hour // fewer decisions about all sites
+	h.RecordDelay, d.MinStatusWriteInterval, d.ProgressDeadline = time.Hour, time.Hour, 6*time.Hour // fewer decisions about all sites
 	const rarely = 10 * 24 * time.Hour
 	d.ResyncInterval, d.ReplanInterval, d.SettledPollInterval, d.WatchedPollInterval = rarely, rarely, rarely, rarely
 	w.cfg.Drift.Interval, w.cfg.Runtimes.Interval, w.cfg.Failover.RetryInterval = rarely, rarely, rarely

@@ -17,15 +17,15 @@ const (
 	storeTimeout = 10 * time.Second
 	// registerPause is the delay before registration is retried.
 	registerPause = time.Second
-	// registerTries is how often writing one cluster is attempted before other clusters get their
-	// turn. An attempt fails only if someone else wrote the cluster at the same moment.
+	// registerTries is how many times writing one cluster is attempted before registration moves on to the other
+	// clusters. A write is repeated only if someone else wrote the cluster at the same moment.
 	registerTries = 5
 )
 
 // register writes the configured clusters that differ from the stored ones, and waits until the
 // inventory has them. It retries until ctx ends, and reports whether it succeeded.
 func (c *Control) register(ctx context.Context, term uint64) bool {
-	waiting := c.cfg.Local
+	waiting := c.cfg.LocalClusters
 	for {
 		var failed []model.Cluster
 		for _, cluster := range waiting {
@@ -86,7 +86,7 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 		return err
 	}
 	cluster.ManagedBy = model.ManagedByConfig
-	if slices.Contains(c.cfg.Guessed, cluster.Name) {
+	if slices.Contains(c.cfg.ClustersWithoutProtocol, cluster.Name) {
 		cluster.Protocol = ""
 	}
 	cluster.SetDefaults()
@@ -119,7 +119,8 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 	return nil
 }
 
-// storedCluster is a cluster's document and its user line.
+// storedCluster is a cluster as it is stored. user holds the encoded part of the document that users write, without the
+// system's metadata.
 type storedCluster struct {
 	exists  bool
 	cluster model.Cluster

@@ -21,7 +21,7 @@ func TestRuntimeStatesTellWhatCRMsDo(t *testing.T) {
 			vitals.UnitMetrics = &want
 			s.SetVitals(vitals)
 		}
-		w.cfg.Runtimes.FiguresInterval = 0
+		w.cfg.Runtimes.MetricsInterval = 0
 		w.lead(1)
 		w.waitFor(model.ClusterHealthy, w.names...)
 		w.deploy("cart", func(d *model.Deployment) { d.TargetEnvs = w.names })

@@ -50,12 +50,12 @@ func TestTroubleThatLastsWritesNothing(t *testing.T) {
 		w.sims["c4"].SetFaults(sim.Faults{Units: []sim.UnitFault{{Deployment: "refused", Refuse: 422}}})
 		w.deploy("refused", func(d *model.Deployment) { d.TargetEnvs = []string{"c4"} })
 		w.sims[orphaned].SetFaults(sim.Faults{})
-		if err := w.sims[orphaned].Inject(model.DeploymentUnit{ID: "cart-aaaaaaaaaaaaaaa2", PackageName: "shop", ClassKey: "Cart"}); err != nil {
+		if err := w.sims[orphaned].InjectUnit(model.DeploymentUnit{ID: "cart-aaaaaaaaaaaaaaa2", PackageName: "shop", ClassKey: "Cart"}); err != nil {
 			t.Fatal(err)
 		}
 		w.refuse(dead)
 		w.sims[flapping].SetSchedule(
-			sim.Step{For: sim.Duration(period / 2), Faults: sim.Faults{Refuse: true}}, sim.Step{For: sim.Duration(period / 2)})
+			sim.FaultStep{For: sim.Duration(period / 2), Faults: sim.Faults{Refuse: true}}, sim.FaultStep{For: sim.Duration(period / 2)})
 		until(t, "all trouble has shown", func() bool {
 			return len(w.events("ClusterUnhealthy")) > 2 && w.health()[dead].Status == model.ClusterUnhealthy && len(w.events(drift.ReasonOrphanFound)) == 1 &&
 				slices.ContainsFunc(w.events("NoFit"), func(e model.Event) bool { return e.Name == "stuck" }) &&

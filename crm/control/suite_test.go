@@ -86,7 +86,7 @@ func patient(backups ...string) *model.Failover {
 // failures are the ways in which c1 fails.
 var failures = []struct {
 	name  string
-	steps []sim.Step
+	steps []sim.FaultStep
 }{
 	{"refused", always(sim.Faults{Refuse: true})},
 	{"slow", always(sim.Faults{Latency: sim.Duration(150 * time.Millisecond)})},
@@ -95,7 +95,7 @@ var failures = []struct {
 	{"some 5xx", always(sim.Faults{ErrorRate: 0.5})},
 	{"garbage", always(sim.Faults{Garbage: true})},
 	{"wrong term", always(sim.Faults{StaleTerm: true})},
-	{"flapping", []sim.Step{
+	{"flapping", []sim.FaultStep{
 		{For: sim.Duration(250 * time.Millisecond), Faults: sim.Faults{Refuse: true}},
 		{For: sim.Duration(250 * time.Millisecond)},
 	}},
@@ -103,7 +103,7 @@ var failures = []struct {
 	{"hung after accept", always(sim.Faults{Calls: []string{"deploy", "delete"}, HangReply: true})},
 }
 
-func always(f sim.Faults) []sim.Step { return []sim.Step{{Faults: f}} }
+func always(f sim.Faults) []sim.FaultStep { return []sim.FaultStep{{Faults: f}} }
 
 // transitions of the suite.
 var transitions = []string{"create", "change", "move", "delete", "leave alone"}

@@ -113,8 +113,8 @@ func newWorld(t *testing.T, clusters int) *world {
 	h.OpenTimeout, h.RetryTimeout, h.RecordDelay = 100*time.Millisecond, 200*time.Millisecond, 5*time.Millisecond
 	d.PollMin, d.PollMax, d.SettledPollInterval = timeToRunning/2, timeToRunning, 200*time.Millisecond
 	d.BackoffMin, d.BackoffMax, d.BackoffLong = 5*time.Millisecond, 50*time.Millisecond, 100*time.Millisecond
-	d.RefusedRetryInterval, d.UncertainPeriod, d.CoalesceDelay = 50*time.Millisecond, 20*time.Millisecond, time.Millisecond
-	f.Toleration, f.Recovery, f.BrakeHoldOff = time.Second, 300*time.Millisecond, 300*time.Millisecond
+	d.RefusedRetryInterval, d.LateDeployPeriod, d.CoalesceDelay = 50*time.Millisecond, 20*time.Millisecond, time.Millisecond
+	f.Toleration, f.RecoveryPeriod, f.BrakeHoldOff = time.Second, 300*time.Millisecond, 300*time.Millisecond
 	f.RetryInterval, f.SettleDelay, f.MaxEvictionsPerMinute = 300*time.Millisecond, 20*time.Millisecond, 600
 	r.Interval, r.ConfirmDelay, r.OrphanGrace = 100*time.Millisecond, 20*time.Millisecond, 0
 	w.cfg.Runtimes.Interval = 50 * time.Millisecond
@@ -165,7 +165,7 @@ func (w *world) lead(term uint64) (stop func()) {
 	}
 	inv := inventory.New(w.store, w.logger, set)
 	cfg := w.cfg
-	cfg.Local = w.crmCfg.LocalClusters()
+	cfg.LocalClusters = w.crmCfg.LocalClusters()
 	c, err := New(cfg, Deps{Store: tap{w.store, w}, Fleet: fleet, Inventory: inv, Logger: w.logger, Metrics: set})
 	if err != nil {
 		w.t.Fatal(err)
@@ -173,7 +173,7 @@ func (w *world) lead(term uint64) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = inv.Run(ctx) })
-	wg.Go(func() { c.Follow(ctx) })
+	wg.Go(func() { c.RunFleetSync(ctx) })
 	wg.Go(func() { c.Run(ctx, term) })
 	stop = sync.OnceFunc(func() { cancel(); wg.Wait(); fleet.Close() })
 	w.t.Cleanup(stop)
@@ -395,7 +395,7 @@ func (w *world) effects() []effect {
 			all = append(all, effect{call, name})
 		}
 	}
-	slices.SortFunc(all, func(a, b effect) int { return cmp.Compare(a.Order, b.Order) })
+	slices.SortFunc(all, func(a, b effect) int { return cmp.Compare(a.GlobalSeq, b.GlobalSeq) })
 	return all
 }
 

@@ -1,8 +1,7 @@
-// Package crmpb holds the messages and services of a CRM that speaks gRPC,
-// generated from crm/proto by `make proto`. The .proto files follow the CRMs in
-// the field: what they fix are the packages, the names of services and methods,
-// the numbers of fields, and which scalars know whether they were set.
+// Package crmpb holds the messages and services of a CRM that speaks gRPC. They are generated from crm/proto by `make
+// proto`. The .proto files must match the CRMs that are already deployed in these respects: the package names, the
+// names of services and methods, the field numbers, and which scalar fields track presence.
 //
-// Nothing but generated code, this file and its tests belongs here. What the
-// messages mean, and how they become the model's types, is crm's business.
+// Only generated code, this file and its tests belong here. Package crm interprets the messages and converts them to
+// the types of package model.
 package crmpb

@@ -33,7 +33,7 @@ func (w *world) found(ids map[string]string, clusters ...string) {
 		at := slices.IndexFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster })
 		unit := made.Units[max(0, at)]
 		unit.ID = id
-		if err := w.sims[cluster].Inject(unit); err != nil {
+		if err := w.sims[cluster].InjectUnit(unit); err != nil {
 			w.t.Fatal(err)
 		}
 		c.Units.Put = append(c.Units.Put, model.UnitStatus{
@@ -91,7 +91,7 @@ func TestUnitsTakenOverGoOn(t *testing.T) {
 		}
 		w.untouched()
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 	})
 }
@@ -111,10 +111,10 @@ func TestUnitsTakenOverWithoutAPlace(t *testing.T) {
 			t.Errorf("the one that is not wanted: %+v", got)
 		}
 		w.untouched()
-		if lost, err := w.sims["a"].Lose("cart-1a2b3c4d"); err != nil || !lost {
+		if lost, err := w.sims["a"].LoseUnit("cart-1a2b3c4d"); err != nil || !lost {
 			t.Fatalf("lose the unit: %t, %v", lost, err)
 		}
-		w.leader().Observe("a", Report{Unit: "cart-1a2b3c4d", Deployment: "cart", Lost: true})
+		w.leader().Observe("a", UnitReport{Unit: "cart-1a2b3c4d", Deployment: "cart", Lost: true})
 		until(t, "another one runs in its place", func() bool {
 			u := w.unitIn("a")
 			return u.Phase == model.UnitRunning && u.ID != "cart-1a2b3c4d" && u.StandsFor == ""

@@ -16,24 +16,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The dispatcher makes no backups. It records the state of the scheduled ones, because it alone writes a deployment's
-// status, and it asks for those that a change waits for.
+// The dispatcher does not make backups itself. It records the state of scheduled backups, because only the dispatcher
+// writes a deployment's status. It also requests the backups that must finish before a unit is changed.
 
-// backups asks for the backups that changes wait for.
+// backups requests and tracks the backups that must finish before a unit is changed.
 type backups struct {
 	*scope
 
 	mu sync.Mutex
-	// byKey holds each deployment's clusters that are backed up before a change, or whose backup has failed.
+	// byKey holds the backups that precede a change, including failed ones, by deployment key and then by cluster.
 	byKey map[string]map[string]*backupBefore
 }
 
-// policyOf returns the deployment's EffectiveBackup as of this decision. Once the default has begun, it goes on: a node
-// that joins without the destination must not end the backups.
+// policyOf returns the backup policy that applies to a deployment now, or nil. Once default backups have begun, they
+// stay enabled: a node that joins without the backup destination must not end them.
 func (x *backups) policyOf(d *model.Deployment) *model.BackupPolicy {
 	next := model.Deployment{Backup: d.Backup}
-	if d.Defaults.Safe && d.VolumeClaim != "" && x.deps.DestinationTrouble != nil {
-		next.BackupStatus.ByDefault = d.BackupStatus.ByDefault || x.deps.DestinationTrouble() == ""
+	if d.Defaults.Safe && d.VolumeClaim != "" && x.deps.BackupDestinationProblem != nil {
+		next.BackupStatus.ByDefault = d.BackupStatus.ByDefault || x.deps.BackupDestinationProblem() == ""
 	}
 	return next.EffectiveBackup()
 }
@@ -53,7 +53,8 @@ func (x *backups) statusOf(d *model.Deployment, units []model.UnitStatus) (model
 	return status, conditions
 }
 
-// reportOf returns what the scheduler says of a deployment's backups, or else what is recorded.
+// reportOf returns the backup scheduler's status of a deployment's backups. If the scheduler has none, it returns the
+// recorded status.
 func (x *backups) reportOf(d *model.Deployment) (model.BackupStatus, []model.Condition) {
 	if x.deps.Backups != nil {
 		if status, c := x.deps.Backups(d); c.Type != "" {
@@ -66,8 +67,8 @@ func (x *backups) reportOf(d *model.Deployment) (model.BackupStatus, []model.Con
 	return model.BackupStatus{}, nil
 }
 
-// addFailures notes in a deployment's records where its scheduled backups fail or are missing, and where they have
-// found losses.
+// addFailures updates a deployment's unit records with the state of its scheduled backups: where they fail, where there
+// are none, and where they have detected lost data.
 func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
 	var failures map[string]string
 	isScheduled := x.policyOf(d) != nil
@@ -99,35 +100,38 @@ func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
 	}
 }
 
-// whyNone returns the model.UnitStatus.NotBackedUp that holds for all of a deployment's units.
+// whyNone returns why none of a deployment's units gets backups, as a value for model.UnitStatus.NotBackedUp. It
+// returns "" if there is nothing to report.
 func (x *backups) whyNone(d *model.Deployment, isScheduled bool) string {
 	switch {
-	case x.deps.DestinationTrouble == nil, d.VolumeClaim == "", d.Backup.OptsOut():
+	case x.deps.BackupDestinationProblem == nil, d.VolumeClaim == "", d.Backup.OptsOut():
 		return ""
 	case d.Backup == nil && !d.Defaults.Safe:
 		return model.ReasonBackupNotSet
 	}
-	if trouble := x.deps.DestinationTrouble(); !isScheduled || trouble == model.ReasonNoBackupDestination {
+	if trouble := x.deps.BackupDestinationProblem(); !isScheduled || trouble == model.ReasonNoBackupDestination {
 		return trouble
 	}
 	return ""
 }
 
-// backupPause is the pause after a backup before a change, or a rescue, has failed.
+// backupPause returns the delay before a failed backup is retried. It applies to backups before a change and to backups
+// after a full volume.
 func backupPause(retries int) time.Duration {
 	return wait.Backoff(retries, 15*time.Second, 15*time.Minute)
 }
 
-// backupBefore is the backup of one cluster before a change. It lasts only while the change waits for it, so a
-// change that comes later, or under another leader, gets a fresh one.
+// backupBefore is the backup of one cluster before a change. It exists only while the change waits for it, so a later
+// change, or a change under another leader, gets a fresh backup.
 type backupBefore struct {
 	rollout.Backup
-	// wanted is the revision that the running or finished attempts are for, or 0. stop ends them.
+	// wanted is the revision that the backup precedes, or 0 if no backup is requested. stop cancels the attempts.
 	wanted uint64
 	stop   context.CancelFunc
-	// during is the deployment's revision at the last request. A failure is kept until that changes.
+	// during is the deployment's revision when the backup was last requested. A failure is remembered until the
+	// deployment's revision changes.
 	during uint64
-	// usesBase means that a second backup would send only the differences from the first.
+	// usesBase means that backups are incremental: a second backup would send only the differences from the first.
 	usesBase bool
 }
 
@@ -148,7 +152,7 @@ func (x *backups) states(key string) map[string]rollout.Backup {
 	return states
 }
 
-// start starts the backups that a decision waits for, and ends all others.
+// start starts the backups that a decision waits for, and cancels the deployment's other backups before a change.
 func (x *backups) start(ctx context.Context, key string, d *decision.Decision) {
 	revision, wanted := d.Observed.Revision, d.Backups
 	x.mu.Lock()
@@ -157,10 +161,10 @@ func (x *backups) start(ctx context.Context, key string, d *decision.Decision) {
 	for cluster, b := range x.byKey[key] {
 		if b.wanted != wanted[cluster] || b.during != revision {
 			b.stop()
-			if b.wanted == decision.BeforeLeaving {
+			if b.wanted == decision.BackupBeforeLeaving {
 				b.Backup = rollout.Backup{}
 			}
-			b.wanted, b.Before, b.Slow = 0, 0, false
+			b.wanted, b.BeforeRevision, b.Slow = 0, 0, false
 		}
 		if b.during != revision && b.Failure != "" {
 			x.queue.Add(key) // the decision has left the cluster behind
@@ -182,9 +186,9 @@ func (x *backups) start(ctx context.Context, key string, d *decision.Decision) {
 	keep(x.byKey, key, kept)
 }
 
-// backUp makes attempts until one succeeds, or ctx ends.
+// backUp attempts the backup until an attempt succeeds or ctx ends.
 func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint64, b *backupBefore) {
-	if revision == decision.BeforeLeaving {
+	if revision == decision.BackupBeforeLeaving {
 		x.backUpLeaving(ctx, key, cluster, b)
 		return
 	}
@@ -199,9 +203,9 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 		case b.usesBase && !b.Slow && time.Since(began) > x.cfg.ProgressDeadline: // it lacks the writes of all that time
 			b.Backup = rollout.Backup{Slow: true}
 		default:
-			b.Backup = rollout.Backup{Before: revision, Slow: b.Slow}
+			b.Backup = rollout.Backup{BeforeRevision: revision, Slow: b.Slow}
 		}
-		isMade := b.Before == revision
+		isMade := b.BeforeRevision == revision
 		x.mu.Unlock()
 		x.queue.Add(key)
 		if isMade || !wait.For(ctx, backupPause(retries)) {
@@ -210,31 +214,33 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 	}
 }
 
-// readRestores returns which changes wait for a restore of a deployment's objects, by cluster.
-func readRestores(reader storage.Reader, key string) (holds map[string]rollout.Restoring, _ error) {
+// readRestores returns, for each cluster in which a deployment's objects are being restored, which kinds of change must
+// wait for that restore.
+func readRestores(reader storage.Reader, key string) (holds map[string]rollout.RestoreStage, _ error) {
 	records, err := storage.ObjectRestores(reader, key, false)
 	if len(records) > 0 {
-		holds = map[string]rollout.Restoring{}
+		holds = map[string]rollout.RestoreStage{}
 	}
 	for _, record := range records {
 		if record.Step == model.RestoreSwitching {
-			holds[record.Cluster] = rollout.HoldsReturns
+			holds[record.Cluster] = rollout.RestoreBlocksRollbacks
 		} else if record.HoldsReleases() {
-			holds[record.Cluster] = rollout.HoldsReleases
+			holds[record.Cluster] = rollout.RestoreBlocksReleases
 		}
 	}
 	return holds, err
 }
 
-// leavingPatience is how long the only attempt at a backup before a unit leaves may stand still, because a person may be
-// waiting to switch the machine off.
-const leavingPatience = 5 * time.Minute
+// leavingBackupStallTimeout is how long the backup before a unit leaves its site may make no progress. There is only
+// one attempt, because a person may be waiting to switch the machine off.
+const leavingBackupStallTimeout = 5 * time.Minute
 
-// backUpLeaving makes the attempt. Its result has Before even if it has failed.
+// backUpLeaving makes the single attempt at a backup before a unit leaves its site. It sets Before in the result even
+// if the attempt fails, so that the unit may then leave.
 func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
-	attempt, cancel := wait.UntilStalledCause(ctx, leavingPatience, errors.New("it made no progress for "+rollout.Span(leavingPatience)))
+	attempt, cancel := wait.UntilStalledCause(ctx, leavingBackupStallTimeout, errors.New("it made no progress for "+rollout.FormatDuration(leavingBackupStallTimeout)))
 	defer cancel()
-	result := rollout.Backup{Before: decision.BeforeLeaving}
+	result := rollout.Backup{BeforeRevision: decision.BackupBeforeLeaving}
 	if err := x.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
 		result.Failure = err.Error()
 	}

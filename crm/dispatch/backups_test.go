@@ -143,7 +143,7 @@ func TestWhatWaitsForNoBackup(t *testing.T) {
 		w.haveOwnObjects("img:1", "a", "b", "c")
 		l.has("a before 2 with img:1")
 
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", WaitingReason: "CrashLoopBackOff"}}})
 		w.must(w.sims["a"].DeleteObject("deployments", platform.ResourceName(w.onlyUnitIn("a"))))
 		w.pass(5 * time.Minute)
 		d := atEdge("edge", nil)

@@ -12,19 +12,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deploymentCache is a leader run's in-memory state for a deployment: calls in flight, their
-// results, retry times and pending requests. Losing it only costs a repeated call or request. It is
-// guarded by run.mu.
+// deploymentCache is the leader's in-memory state for a deployment: calls in flight, their results, retry times and
+// pending requests. Losing it only costs a repeated call or request. It is guarded by run.mu.
 type deploymentCache struct {
 	units  map[storage.UnitRef]*unitCache
 	phases map[model.UnitPhase]int
 	// failures counts consecutive failed reads or writes of the store.
 	failures int
-	// rollout is when the rollout in progress was first seen; looked means that it has been
-	// checked.
-	rollout seenRollout
-	looked  bool
-	// reports holds outside observations of units until they are recorded.
+	// rollout is when this node first saw the rollout that is in progress. rolloutTracked means that trackRollout has
+	// been called for the deployment.
+	rollout        seenRollout
+	rolloutTracked bool
+	// reports holds observations of units from other sources than their own calls, such as drift detection, until they
+	// are recorded.
 	reports map[storage.UnitRef]decision.Result
 	// evictions holds the requests to leave clusters. A nil entry readmits the cluster.
 	evictions map[string]*decision.Eviction
@@ -33,30 +33,31 @@ type deploymentCache struct {
 	stuck []string
 	// changes holds the changes that are under way, by cluster.
 	changes map[string]*clusterChange
-	// longestDelay is the longest of their waits since the rollout's last progress. A unit that stops later inherits
-	// it, or the deadline would count the wait after all.
-	longestDelay time.Duration
+	// maxQueueDelay is the longest time that one of the changes has spent in the call queue since the rollout's last
+	// progress. A unit that stops running later inherits this delay. Otherwise the time in the queue would count
+	// against the progress deadline.
+	maxQueueDelay time.Duration
 }
 
 // unitCache is the in-memory state of one unit.
 type unitCache struct {
 	// schedule says when the unit is next called. Only run.advance sets it.
 	schedule schedule.State
-	// queued is the unit's call while that waits for its turn.
+	// queued is the unit's call while it waits in the call queue, and otherwise nil.
 	queued *queuedCall
 	// result is what the last call returned. No new call starts until it is recorded.
 	result *decision.Result
-	// began is when the record's phase started.
+	// began is when the unit entered its recorded phase, and when this node first saw that.
 	began    seenState
 	messages unitMessages
-	// ran is the content with which the unit was last seen to run. corrected is the content that was sent again
-	// because the unit was running something else.
+	// ran identifies the content (the configuration of the unit) that the unit was last seen to run. corrected
+	// identifies the content that was sent again because the unit was running something else.
 	ran, corrected string
-	// verdict is the recorded verdict on the unit's modules, and verdictSince is when this run first
-	// saw it.
+	// verdict is the recorded result of loading the unit's WebAssembly modules, and verdictSince is when this leader
+	// first saw that result.
 	verdict      model.UnitModules
 	verdictSince time.Time
-	// expected is what the last call compared the unit with.
+	// expected is the desired state that the last call compared the unit with.
 	expected expectation
 }
 
@@ -100,7 +101,7 @@ func (r *run) forgetUnits(key string) {
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
 		for ref, t := range k.units {
-			r.advance(t, schedule.Entered{}) // cancels a call that is about to start, as in run.see
+			r.advance(t, schedule.PhaseEntered{}) // cancels a call that is about to start, as in run.syncUnitCaches
 			r.withdraw(t)
 			r.inspector.Forget(inspection.UnitKey{Deployment: key, UnitRef: ref})
 		}
@@ -109,7 +110,7 @@ func (r *run) forgetUnits(key string) {
 	delete(r.wanting, key)
 }
 
-// count replaces a deployment's share of the unit counts. The caller holds mu.
+// count replaces a deployment's contribution to the number of units per phase. The caller holds mu.
 func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
 	for phase, n := range k.phases {
 		r.phases[phase] -= n
@@ -120,14 +121,15 @@ func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
 	k.phases = phases
 }
 
-// takePending copies the information that is not yet recorded; settle drops it once it is.
+// takePending returns a copy of a deployment's call results, reports and eviction requests that are not recorded yet.
+// settle drops them once they are recorded.
 func (r *run) takePending(key string) decision.Pending {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
 	p := decision.Pending{
 		Results: map[storage.UnitRef]decision.Result{},
-		Reports: map[storage.UnitRef]decision.Result{}, Evictions: map[string]*decision.Eviction{}, Stuck: k.stuck, ClaimIn: r.searches.claimOf(key),
+		Reports: map[storage.UnitRef]decision.Result{}, Evictions: map[string]*decision.Eviction{}, CannotLeave: k.stuck, ClaimCluster: r.searches.claimOf(key),
 	}
 	for ref, t := range k.units {
 		if t.result != nil {
@@ -139,8 +141,9 @@ func (r *run) takePending(key string) decision.Pending {
 	return p
 }
 
-// settle drops the information that was used. Reports and requests may have been replaced
-// meanwhile. Results cannot have been, because no call starts while one is pending.
+// settle drops the pending results, reports and eviction requests in p, which a reconcile has recorded. It keeps a
+// report or request that a newer one has replaced meanwhile. A result cannot have been replaced, because no call starts
+// while a result is pending.
 func (r *run) settle(key string, p decision.Pending, desired status.Desired) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -154,7 +157,7 @@ func (r *run) settle(key string, p decision.Pending, desired status.Desired) {
 			delete(k.reports, ref)
 		}
 		if t, exists := k.units[ref]; exists && o.Err != nil {
-			r.advance(t, schedule.Lost{})
+			r.advance(t, schedule.UnitLost{})
 		}
 	}
 	for cluster, wanted := range p.Evictions {
@@ -165,9 +168,9 @@ func (r *run) settle(key string, p decision.Pending, desired status.Desired) {
 	k.stuck = desired.Stuck
 }
 
-// see aligns a deployment's in-memory state with its records and returns the cache of each record.
+// syncUnitCaches aligns a deployment's in-memory state with its records and returns the cache of each record.
 // loaded are the records from before this reconcile changed them. The caller holds mu.
-func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
+func (r *run) syncUnitCaches(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
 	k, clock := r.cacheOf(key), r.clock()
 	caches := make([]*unitCache, len(units))
 	phases := map[model.UnitPhase]int{}
@@ -182,7 +185,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			k.units[ref] = t
 		}
 		if t.schedule.Phase() != unit.Phase {
-			r.advance(t, schedule.Entered{Phase: unit.Phase})
+			r.advance(t, schedule.PhaseEntered{Phase: unit.Phase})
 		}
 		if !exists {
 			r.inherit(t, loaded, &units[i])
@@ -200,10 +203,10 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			t.ran = unit.Content()
 		}
 		if unit.IsCutOff() {
-			phases[cutOff]++
+			phases[gatewayFailing]++
 		}
 		if unit.Fullness() != "" {
-			phases[outOfRoom]++
+			phases[volumeFullPhase]++
 		}
 		caches[i] = t
 	}
@@ -214,7 +217,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		}
 		r.withdraw(t)
 		if t.schedule.IsBusy() {
-			r.advance(t, schedule.Entered{}) // this cancels a call that is about to start
+			r.advance(t, schedule.PhaseEntered{}) // this cancels a call that is about to start
 			continue
 		}
 		delete(k.units, ref)
@@ -223,9 +226,10 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	return caches
 }
 
-// inherit continues the schedule of a unit, if an earlier run has left its record among loaded. The caller holds mu.
+// inherit resumes a unit's retry and poll schedule from its stored record, if an earlier leader wrote that record.
+// loaded are the stored records. The caller holds mu.
 func (r *run) inherit(t *unitCache, loaded []model.UnitStatus, record *model.UnitStatus) {
 	if before, isInherited := storage.FindUnit(loaded, storage.RefOf(*record)); isInherited {
-		r.advance(t, schedule.Inherited{Before: &before, Record: record, WallClock: r.now()})
+		r.advance(t, schedule.RecordInherited{Before: &before, Record: record, WallClock: r.now()})
 	}
 }

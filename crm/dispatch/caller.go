@@ -17,11 +17,12 @@ import (
 // caller makes the calls for units. It has no state, so it holds no lock while a cluster answers.
 type caller struct{ *scope }
 
-// origin describes on whose behalf a call is made. Each intent starts with a transition of the
-// record, so the idempotency key includes the transition time. With only the unit's id as the key,
-// a CRM that remembers keys would not redeploy a unit that it lost. Nor would it delete a unit that
-// arrived after it had confirmed the deletion, so the key also includes confirmed, the number of
-// such confirmations.
+// origin describes on whose behalf a call is made.
+//
+// The idempotency key includes the record's transition time, because each new intent starts with a phase transition.
+// With only the unit's id as the key, a CRM that remembers keys would not redeploy a unit that it lost. For a delete
+// call, the key also includes confirmed, the number of times that the CRM has already confirmed the deletion. Otherwise
+// the CRM would not delete a unit that a late deploy call has recreated.
 func (x caller) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
 	fence := x.deps.Fence(record.Cluster, x.term)
 	from := crm.Origin{
@@ -40,9 +41,9 @@ func (x caller) origin(d model.Deployment, call string, record model.UnitStatus,
 	return from
 }
 
-// heedReplacement lets a call create a used claim again if the site has been joined with --replace since, which is
-// the user's word that the claim is gone.
-func (x caller) heedReplacement(ctx context.Context, c *unitCall) {
+// applySiteReplacement allows a call to recreate a claim that already held objects, if the site has since been joined
+// again with --replace. With that flag, the user confirms that the old claim is gone.
+func (x caller) applySiteReplacement(ctx context.Context, c *unitCall) {
 	if c.record.Volume == nil {
 		return
 	}
@@ -51,9 +52,9 @@ func (x caller) heedReplacement(ctx context.Context, c *unitCall) {
 	}
 }
 
-// revokeIfLate revokes a change in place of making its call, if its window has closed and it has not begun. The
-// result is empty if the call is to be made.
-func (x caller) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+// revokeIfLate revokes a change instead of making its call, if the cluster's window has closed and the change has not
+// begun in the cluster. If the result has neither Revoked nor Err set, the call must be made.
+func (x caller) revokeIfLate(ctx context.Context, cluster crm.ClusterAccess, c unitCall) decision.Result {
 	if c.serving == "" || x.windowOf(c.record.Cluster).IsOpen(x.now()) {
 		return decision.Result{}
 	}
@@ -75,16 +76,16 @@ func (x caller) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCal
 }
 
 // makeCall makes one call for a unit.
-func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+func makeCall(ctx context.Context, cluster crm.ClusterAccess, c unitCall) decision.Result {
 	o := decision.Result{Call: c.call, Content: c.record.Content()}
 	id := cmp.Or(c.record.CRMID, c.record.ID) // the unit was never accepted, or the response was lost
 	switch sends := c.call == decision.CallDeploy || c.call == decision.CallChange; {
 	case sends && cluster.Kubernetes == nil && (c.unit.HasSecrets() || c.unit.Volume != nil):
-		o.Err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
+		o.Err = crm.NoAccessError(c.record.Cluster, c.call) // the CRM would run the unit without them
 	case sends && cluster.Kubernetes != nil && c.claimUsed:
 		o.Err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
 	case c.call == decision.CallDeploy && c.record.Untried && c.unit.Volume != nil:
-		c.from.Untried = true // Deploy checks the layout of the claim, which it reads anyway
+		c.from.CheckClaimLayout = true // Deploy checks the layout of the claim, which it reads anyway
 	case cluster.Kubernetes != nil && c.leavesClaim:
 		o.Err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
 	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():
@@ -97,19 +98,19 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Res
 	case decision.CallDeploy:
 		var response model.CRMResponse
 		response, o.Err = cluster.CRM.Deploy(ctx, c.from, c.unit)
-		o.CRMID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolume(o.Err)
+		o.CRMID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolumeReason(o.Err)
 	case decision.CallChange:
 		unit := c.unit
 		unit.ID = id
-		if o.Err = cluster.CRM.Change(ctx, c.from, unit); crm.Refused(o.Err) {
-			// No status call is due while the change is open, so check here whether the unit is down.
+		if o.Err = cluster.CRM.Change(ctx, c.from, unit); crm.IsRejection(o.Err) {
+			// The unit gets no status calls while a change is pending, so check here whether it is down.
 			c.note = crm.Note{} // it describes the refused content
 			o.Phase = askPhase(ctx, cluster, c, id).Phase
 		}
 	case decision.CallStatus:
 		return askPhase(ctx, cluster, c, id)
-	case decision.CallLook:
-		return look(ctx, cluster, c)
+	case decision.CallVerify:
+		return makeVerifyCall(ctx, cluster, c)
 	case decision.CallDelete:
 		o.Err = cluster.CRM.Delete(ctx, c.from, id)
 	}
@@ -117,7 +118,7 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Res
 }
 
 // askPhase finds out the phase of a unit: from its pods if possible, and otherwise from the CRM.
-func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) decision.Result {
+func askPhase(ctx context.Context, cluster crm.ClusterAccess, c unitCall, id string) decision.Result {
 	q := unitphase.Question{
 		ID: id, Record: c.record, Wanted: c.unit, Note: c.note,
 		ExpectsModules: c.modules, ReplaceGrid: c.replaceGrid, VerdictIsOld: c.verdictIsOld,
@@ -144,8 +145,8 @@ func (x caller) report(c unitCall, o decision.Result) {
 	}
 }
 
-// aboutCluster returns whether a call reveals anything about its cluster, and the cluster's
-// failure. The failure is nil if the cluster answered, whatever it said about the unit.
+// aboutCluster reports whether the error of a call says anything about the health of the cluster. failure is nil if the
+// cluster answered, even if it rejected the call.
 func aboutCluster(err error) (says bool, failure error) {
 	var call *crm.CallError
 	if crm.ReasonOf(err) == crm.ReasonNoAccess {

@@ -19,38 +19,40 @@ type unitCall struct {
 	key, class string
 	call       string
 	record     model.UnitStatus
-	// unit is the desired content. Its id is empty if the content is unknown.
+	// unit is the desired unit. Its id is empty if we do not know what the unit should run.
 	unit  model.DeploymentUnit
 	cache *unitCache
 	from  crm.Origin
-	// successors are the units that receive the objects of a leaving unit.
+	// successors are the units in other clusters that receive this unit's objects before it is deleted.
 	successors []model.UnitStatus
 	// replacement is the planned unit in the cluster of a unit that is being deleted, if there is one.
 	replacement *model.DeploymentUnit
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
-	// serving is the result of ServingUnit.
+	// serving is the id of the unit that keeps serving until a revocable change has begun, or ""; see
+	// decision.ServingUnit.
 	serving string
-	// late means that the call comes long after the request that caused it.
+	// late means that the call comes so long after the API request that caused it that it gets its own trace.
 	late bool
 	// first means that the deployment has no other recorded unit in the cluster.
 	first bool
 	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
 	// created under its name.
 	claimUsed bool
-	// siteReplaced is the value for model.UnitStatus.SiteReplaced.
+	// siteReplaced is when the site was last joined with --replace. It is stored in model.UnitStatus.SiteReplaced.
 	siteReplaced int64
-	// leavesClaim means that the unit is being deleted, and that a later one may go on with its claim.
+	// leavesClaim means that the unit is being deleted, and that a later unit may reuse its claim.
 	leavesClaim bool
-	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
-	// grid failed to load them, and that the next try is due. verdictIsOld means that the recorded
-	// verdict on them has not changed for minutes.
+	// modules means that the unit has WebAssembly modules and runs under a platform CRM. replaceGrid means that its
+	// data grid failed to load them, and that it is time to replace the pod and try again. verdictIsOld means that the
+	// recorded result of loading them has not changed for minutes.
 	modules, replaceGrid, verdictIsOld bool
-	// note is the note to attach to the unit.
+	// note is the metadata that names the unit's deployment and settings. It is attached to the unit in Kubernetes.
 	note crm.Note
 }
 
-// expectation is what a call compares a unit with. If that changes, we have made the change, so no watch reports it.
+// expectation is the desired state that a call compares a unit with. It changes in the control plane and not in the
+// cluster, so no Kubernetes watch reports its changes.
 type expectation struct {
 	isWanted bool
 	note     crm.Note
@@ -66,14 +68,14 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 	}
 	known, polled := make([]bool, len(units)), make([]bool, len(units))
 	for i := range units {
-		known[i] = in.Known(units[i].Cluster)
-		polled[i] = r.dispatcher.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
+		known[i] = in.ClusterExists(units[i].Cluster)
+		polled[i] = r.dispatcher.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).HasKubernetesAccess()
 	}
-	pass.leaving, pass.successors, pass.late = in.Leaving(units)
+	pass.leaving, pass.successors, pass.late = in.LeavingUnits(units)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	pass.cache = r.cacheOf(key)
-	for i, t := range r.see(key, in.Stored.Units, units, time.Now()) {
+	for i, t := range r.syncUnitCaches(key, in.Stored.Units, units, time.Now()) {
 		again = decision.Sooner(again, r.dispatchUnit(ctx, &pass, &units[i], t, known[i], polled[i]))
 	}
 	for cluster, c := range pass.cache.changes {
@@ -83,7 +85,7 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 			again = decision.Sooner(again, left)
 		}
 	}
-	if kept, _ := r.planner.keptFor(key); !pass.isBusy && !kept.servesLooks(again) {
+	if kept, _ := r.planner.keptFor(key); !pass.isBusy && !kept.isWorthKeeping(again) {
 		r.planner.forget(key)
 		r.records.dropLoaded(key)
 	}
@@ -96,7 +98,7 @@ type dispatchPass struct {
 	decided *decision.Decision
 	cache   *deploymentCache
 	wanted  map[storage.UnitRef]*model.DeploymentUnit
-	// leaving, successors and late are the results of decision.Input.Leaving.
+	// leaving, successors and late are the results of decision.Input.LeavingUnits.
 	leaving    map[storage.UnitRef]bool
 	successors []model.UnitStatus
 	late       bool
@@ -113,11 +115,11 @@ func (r *run) dispatchUnit(ctx context.Context, pass *dispatchPass, record *mode
 	call := decision.NextCall(*record, isWanted, isPolled)
 	pass.isBusy = pass.isBusy || t.schedule.IsBusy() || call != "" && !decision.IsSettled(*record)
 	need, leaves := pass.needOf(call, record, t, isWanted)
-	need.IsKnown = isKnown
+	need.ClusterExists = isKnown
 	need.MayCall = r.mayCall(record.Cluster) // not in.Open, or the cluster's return since then would wake nobody
 	q := queuedCall{purpose: callPurpose{
 		call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(),
-		wanted: isWanted, allowed: need.IsKnown && need.MayCall && !need.IsHeld,
+		wanted: isWanted, allowed: need.ClusterExists && need.MayCall && !need.AwaitsVerification,
 	}}
 	if call != "" && !isRoutine(call, record, leaves) {
 		q.change, pass.changing[record.Cluster] = r.changeIn(pass.cache, record), true
@@ -128,16 +130,16 @@ func (r *run) dispatchUnit(ctx context.Context, pass *dispatchPass, record *mode
 	}
 	now := r.advance(t, need)
 	switch t.schedule.WaitsFor(need, now) {
-	case schedule.Cluster:
+	case schedule.WaitForCluster:
 		r.await(record.Cluster, d.Key)
-	case schedule.Delay:
+	case schedule.WaitForDueTime:
 		return t.schedule.Due().Sub(now)
-	case schedule.Nothing:
+	case schedule.NoWait:
 		c := unitCall{call: call, record: *record, cache: t}
 		if isWanted {
 			c.unit = *unit
 		}
-		if need.Compares {
+		if need.ComparesObjects {
 			c.successors = pass.successors
 		}
 		r.startCall(ctx, r.newCall(pass.in, pass.decided.Units, c, now), new(q))
@@ -147,45 +149,47 @@ func (r *run) dispatchUnit(ctx context.Context, pass *dispatchPass, record *mode
 
 // needOf describes a unit's next call to its schedule, except for the state of the cluster. leaves means that the call is
 // part of moving the unit's objects to other clusters.
-func (pass *dispatchPass) needOf(call string, record *model.UnitStatus, t *unitCache, isWanted bool) (need schedule.Need, leaves bool) {
-	leaves = pass.leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionTimed())
-	return schedule.Need{
-		Call: call, HasResult: t.result != nil,
-		IsHeld:          !decision.OnlyReads(call) && pass.in.Doubts.Holds(record.Cluster),
-		Compares:        leaves && len(pass.successors) > 0,
-		LacksSuccessors: leaves && len(pass.successors) == 0 && call == decision.CallDelete && pass.late,
-		HasChanged:      t.schedule.Rests() && !t.expected.holds(&pass.in.Stored.Deployment, record, isWanted),
+func (pass *dispatchPass) needOf(call string, record *model.UnitStatus, t *unitCache, isWanted bool) (need schedule.NeededCall, leaves bool) {
+	leaves = pass.leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionScheduled())
+	return schedule.NeededCall{
+		Call: call, HasUnrecordedResult: t.result != nil,
+		AwaitsVerification:  !decision.OnlyReads(call) && pass.in.VerificationLimits.BlocksChangesIn(record.Cluster),
+		ComparesObjects:     leaves && len(pass.successors) > 0,
+		LacksSuccessors:     leaves && len(pass.successors) == 0 && call == decision.CallDelete && pass.late,
+		DesiredStateChanged: t.schedule.ReliesOnWatch() && !t.expected.stillMatches(&pass.in.Stored.Deployment, record, isWanted),
 	}, leaves
 }
 
-// holds reports whether a running unit is still to be as its last look expected.
-func (e *expectation) holds(d *model.Deployment, record *model.UnitStatus, isWanted bool) bool {
+// stillMatches reports whether a unit is running, and its desired state is still the one that its last call compared it
+// with.
+func (e *expectation) stillMatches(d *model.Deployment, record *model.UnitStatus, isWanted bool) bool {
 	return record.Phase == model.UnitRunning && e.isWanted == isWanted && e.note.Equal(noteFor(*d, *record))
 }
 
 // startCall starts a call that is due. The caller holds mu.
 func (r *run) startCall(ctx context.Context, c *unitCall, q *queuedCall) {
-	queued := schedule.Queued{Compares: c.successors != nil}
-	if r.capabilitiesOf(c.record.Cluster).Seen() {
+	queued := schedule.CallQueued{ComparesObjects: c.successors != nil}
+	if r.capabilitiesOf(c.record.Cluster).HasKubernetesAccess() {
 		queued.IsWatched = r.inspector.Track(ctx, &c.record)
 	}
 	c.cache.expected = expectation{isWanted: c.unit.ID != "", note: c.note}
 	r.advance(c.cache, queued)
-	if queued.Compares {
+	if queued.ComparesObjects {
 		r.wg.Go(func() { r.compare(ctx, *c) })
 		return
 	}
 	r.enqueue(ctx, c, q)
 }
 
-// newCall completes a call that has its name, record, unit and cache. units are all records. The caller holds mu.
+// newCall fills in the remaining fields of c, in which call, record, unit and cache must be set. units are all of the
+// deployment's unit records. The caller holds mu.
 func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
 	d, record, t := in.Stored.Deployment, c.record, c.cache
 	onPlatform := r.capabilitiesOf(record.Cluster).Platform
-	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.caller.origin(d, c.call, record, t.schedule.Confirmations())
+	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.caller.origin(d, c.call, record, t.schedule.DeleteConfirmations())
 	c.late, c.first, c.note = isLate(d, now), len(plan.UnitsIn(units, record.Cluster)) == 1, noteFor(d, record)
 	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == decision.CallStatus && r.replacementDue(t, record, now)
-	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval
+	c.verdictIsOld = t.verdictAge(record.Modules, now) >= maxModuleCheckPolls*r.cfg.SettledPollInterval
 	c.claimUsed, c.siteReplaced = claimUse(units, record)
 	c.serving = decision.ServingUnit(in, units, record)
 	if c.replaceGrid && record.Copies {
@@ -207,8 +211,8 @@ func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, 
 // A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
 // before any unit has served, the deployment is planned again and stays in memory permanently.
 
-// claimUse reports whether any unit has served from the claim of a record. It also returns the latest
-// SiteReplaced of those units.
+// claimUse reports whether any unit has already run on the claim that record uses. It also returns the latest
+// SiteReplaced time of those units.
 func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, replaced int64) {
 	if record.Volume == nil {
 		return false, 0

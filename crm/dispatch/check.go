@@ -19,8 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// checks calls the checks of rollouts. Their results are only in the leader's memory. A new leader has none, so it
-// calls again.
+// checks calls the check methods of rollouts. The results are kept only in the leader's memory, so a new leader calls
+// the checks again.
 type checks struct {
 	*scope
 	// isRoutine gives the calls the lowest priority.
@@ -29,17 +29,18 @@ type checks struct {
 	// mu guards the maps, which are keyed by deployment, and everything in them.
 	mu    sync.Mutex
 	units map[string]map[storage.UnitRef]*unitCheck
-	// last has an entry while a release waits to replace a proven revision, see replaced.go.
+	// last holds the final check of a revision that a new release is about to replace, while the release waits for that
+	// check; see replaced.go.
 	last map[string]*lastCheck
 }
 
 // unitCheck is the in-memory state of the check of one unit.
 type unitCheck struct {
 	rollout.Check
-	// attempt and content identify what was checked.
+	// attempt and content identify the rollout attempt, and the unit's configuration, that the results apply to.
 	attempt attempt
 	content string
-	// began is when the unit's phase began that Okay is about.
+	// began is the unit's last phase transition time. Okay applies only to the phase that began then.
 	began time.Time
 	// due is the earliest time of the next call.
 	due time.Time
@@ -48,8 +49,8 @@ type unitCheck struct {
 	runs bool
 }
 
-// attempt identifies a try of a rollout. A resume makes a new generation, and so repeats the check. So does each
-// revision of a group, because the other members may have changed.
+// attempt identifies one attempt of a rollout. Resuming a rollout creates a new generation, so the check is repeated.
+// Each new revision of a group also repeats the check, because the other members may have changed.
 type attempt struct{ generation, groupRevision uint64 }
 
 func attemptOf(d *model.Deployment, revision uint64) attempt {
@@ -59,20 +60,21 @@ func attemptOf(d *model.Deployment, revision uint64) attempt {
 	return attempt{d.Generation, revision}
 }
 
-// renewed returns the state that applies to a record now. Failures outlast a restart of the unit, because the
-// call may have caused it. c may be nil.
+// renewed returns the check state that applies to a unit's current record. It starts afresh for a new attempt or new
+// unit content. The failure count survives a restart of the unit, because the check itself may have caused the restart.
+// c may be nil.
 func (c *unitCheck) renewed(now attempt, unit *model.UnitStatus) *unitCheck {
 	if c == nil || c.attempt != now || c.content != unit.Content() {
 		c = &unitCheck{attempt: now, content: unit.Content()}
 	}
 	if !c.began.Equal(unit.LastTransitionTime) {
-		c.began, c.Okay, c.isAsked = unit.LastTransitionTime, false, true
+		c.began, c.Okay, c.retrySoon = unit.LastTransitionTime, false, true
 	}
 	c.runs = unit.Phase == model.UnitRunning
 	return c
 }
 
-// results returns what the checks of a deployment's sorted records have found.
+// results returns the check results for a deployment's units. units must be sorted.
 func (x *checks) results(d *model.Deployment, units []model.UnitStatus) map[storage.UnitRef]rollout.Check {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -109,12 +111,14 @@ func (x *checks) start(ctx context.Context, d *model.Deployment, decided *decisi
 	return again
 }
 
-// examine is start for the exams, which have a checks of their own. An exam is repeated until it succeeds.
-func (x *checks) examine(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
+// startPreChecks starts the pre-checks that are due, and returns the time until the next one. A pre-check calls the
+// running revision's check before a release, to tell whether a site is already sick. It is repeated until it succeeds.
+// Pre-checks use a separate instance of checks.
+func (x *checks) startPreChecks(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	states, now := map[storage.UnitRef]*unitCheck{}, attemptOf(d, decided.Observed.Revision)
-	for _, call := range decided.Exams {
+	for _, call := range decided.PreChecks {
 		ref := storage.RefOf(call.Unit)
 		state := x.units[d.Key][ref].renewed(now, &call.Unit)
 		states[ref] = state
@@ -126,16 +130,16 @@ func (x *checks) examine(ctx context.Context, d *model.Deployment, decided *deci
 	return again
 }
 
-// enqueue queues a call for its turn. The caller holds mu.
+// enqueue puts a call of a check into the call queue. The caller holds mu.
 func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCall, state *unitCheck) {
-	priority := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
+	priority := queue.PriorityNew // the repeated calls of a long soak must not keep other releases from beginning
 	if x.isRoutine {
-		priority = queue.Routine
+		priority = queue.PriorityRoutine
 	} else if state.due.IsZero() {
-		priority = queue.Finishes
+		priority = queue.PriorityInProgress
 	}
 	state.Busy = true
-	x.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: call.Unit.Cluster, Kind: queue.CheckLane}, Key: key, Priority: priority, Call: func() {
+	x.limiter.Submit(&queue.Ticket{Limit: queue.LimitKey{Cluster: call.Unit.Cluster, Kind: queue.CheckCalls}, Key: key, Priority: priority, Call: func() {
 		x.mu.Lock()
 		isCurrent := x.units[key][storage.RefOf(call.Unit)] == state && state.runs // the call may have waited for minutes
 		state.Busy = isCurrent
@@ -147,7 +151,7 @@ func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCal
 	}})
 }
 
-// These causes of an unreached method say nothing about its site.
+// These errors mean that a check did not reach its method, for a reason that does not count against the site.
 var (
 	errNoAccess   = errors.New(model.NoAccessText)
 	errLeaderBusy = errors.New("the leader is too busy to wait for the answer")
@@ -157,7 +161,8 @@ var (
 // unanswered is the outcome of a call that has timed out.
 const unanswered = "gave no answer"
 
-// isAway reports whether a site behind an agent gives no health report either. Its next probe may be far off.
+// isAway reports whether a cluster is a site behind an agent and does not answer a health call either. It makes that
+// call itself, because the site's next regular probe may be a long time away.
 func (x *checks) isAway(ctx context.Context, cluster string) bool {
 	view, _ := x.deps.Inventory.Cluster(cluster)
 	client, isKnown := x.deps.Fleet.Client(cluster)
@@ -170,42 +175,42 @@ func (x *checks) isAway(ctx context.Context, cluster string) bool {
 	return err != nil
 }
 
-// check makes one call, and adds its result to state.
+// check calls a unit's check method once, and adds the result to state.
 func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(x.cfg.CheckInterval)
 	outcome, partition, err := x.invoke(ctx, check, unit)
 	isAway := (err != nil || outcome == unanswered) && x.isAway(ctx, unit.Cluster)
 	if isAway {
 		outcome, err = "", errSiteAway
-		x.deps.Suspect(unit.Cluster)
+		x.deps.ProbeSoon(unit.Cluster)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if state.Away {
-		state.Unreached = ""
+	if state.SiteUnreachable {
+		state.UnreachedReason = ""
 	}
-	state.Away = isAway
+	state.SiteUnreachable = isAway
 	state.Busy, state.due = false, next
 	state.calls++
 	if outcome != "" && state.Failures == 0 { // the earlier calls did not reach the method
 		state.calls = 1
 	}
 	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
-	state.Misses++
+	state.UnreachedCalls++
 	if err == nil || isAway || errors.Is(err, errNoAccess) || errors.Is(err, errLeaderBusy) {
-		state.Misses = 0
+		state.UnreachedCalls = 0
 	}
 	switch {
 	case err != nil:
-		// The first cause stays, because a text that changes would be written after each call.
-		state.Unreached = cmp.Or(state.Unreached, causeText(err))
+		// Keep the first cause, because a changing text would cause a write to the store after each call.
+		state.UnreachedReason = cmp.Or(state.UnreachedReason, causeText(err))
 	case outcome != "":
-		state.Failures, state.Outcome, state.Command, state.Unreached = state.Failures+1, outcome, invokeCommand(unit.DeploymentKey, unit.Cluster, check, partition), ""
+		state.Failures, state.Outcome, state.Command, state.UnreachedReason = state.Failures+1, outcome, invokeCommand(unit.DeploymentKey, unit.Cluster, check, partition), ""
 	default:
-		state.Failures, state.Unreached, state.calls, state.restarts = 0, "", 0, 0
+		state.Failures, state.UnreachedReason, state.calls, state.restarts = 0, "", 0, 0
 	}
 	if x.isRoutine {
-		state.Again = next.Add(x.restOf(state, &unit)).Unix()
+		state.NextCallAt = next.Add(x.backoffOf(state, &unit)).Unix()
 	}
 }
 

@@ -9,11 +9,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The times in records are only for display: the wall clock that wrote them may have been adjusted
-// since, or may belong to another node. Waits use scope.clock, which is monotonic, and start when a
-// leader run of this process first sees the recorded state. A recorded time only distinguishes one
-// state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
-// write. A node that becomes leader again continues from what it saw before.
+// The times in records are only for display: the wall clock that wrote them may have been adjusted since, or may belong
+// to another node. Waits, such as soak times and deadlines, use the monotonic scope.clock. They start when this
+// process, as the leader, first sees the recorded state. A recorded time only distinguishes one state from the next. So
+// a leader change can lengthen a wait but never shorten it, and needs no write. A node that becomes leader again
+// continues from what it saw before.
 
 // seenState is a recorded state and when it was first seen.
 type seenState struct {
@@ -37,34 +37,35 @@ func (s seenRollout) of(status model.RolloutStatus) bool {
 	return s.generation == status.Generation && s.revision == status.Revision && s.seenState.of(status.Since)
 }
 
-// insight collects the insight for a decision about a deployment. units are its records, updated
-// with the latest results.
-func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Insight {
+// leaderStateOf collects what the leader knows about a deployment only in memory, as input for a decision. units are
+// the deployment's records, updated with the latest results.
+func (r *run) leaderStateOf(d model.Deployment, units []model.UnitStatus) decision.LeaderState {
 	now := r.clock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(d.Key)
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
-	known := decision.Insight{Delays: k.delays(now), Preparing: r.preparations.ages(d.Key), Fetches: r.fetches.states(d.Key)}
-	known.LongestDelay = k.longestDelay
-	known.Replicated, known.Missing = r.replications.verdictOf(d.Key)
+	known := decision.LeaderState{QueueDelays: k.delays(now), TimePreparing: r.preparations.ages(d.Key), ModuleFetches: r.fetches.states(d.Key)}
+	known.MaxQueueDelay = k.maxQueueDelay
+	known.Replicated, known.MissingObjects = r.replications.verdictOf(d.Key)
 	if !k.rollout.seen.IsZero() {
-		known.Stalled, known.Messages = now.Sub(k.rollout.seen), k.messages()
+		known.SinceProgress, known.Messages = now.Sub(k.rollout.seen), k.messages()
 	}
 	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known
 	}
-	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, r.checks.results(&d, units)
-	known.Exams, known.SpotChecks = r.exams.results(&d, units), r.spotChecks.results(&d, units)
+	known.TimeInPhase, known.Checks = map[storage.UnitRef]time.Duration{}, r.checks.results(&d, units)
+	known.PreChecks, known.SpotChecks = r.preChecks.results(&d, units), r.spotChecks.results(&d, units)
 	for _, unit := range units {
-		known.InPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
+		known.TimeInPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
 	}
 	return known
 }
 
-// trackRollout tracks the recorded rollout, if one is in progress. The caller holds mu.
+// trackRollout remembers when this node first saw the recorded rollout status, if a rollout is in progress. The
+// progress deadline is measured from that time. The caller holds mu.
 func (r *run) trackRollout(k *deploymentCache, key string, status *model.RolloutStatus, now time.Time) {
-	k.looked = true
+	k.rolloutTracked = true
 	switch {
 	case status == nil || status.Phase != model.RolloutProgressing:
 		k.rollout = seenRollout{}
@@ -72,7 +73,7 @@ func (r *run) trackRollout(k *deploymentCache, key string, status *model.Rollout
 	case k.rollout.of(*status):
 		return
 	}
-	k.longestDelay = 0
+	k.maxQueueDelay = 0
 	for _, c := range k.changes {
 		c.beforeProgress = c.delay(now)
 	}
@@ -102,20 +103,20 @@ func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, n
 	return seenState{unit.LastTransitionTime, now}
 }
 
-// rolloutCache holds the seen states of a deployment between runs, as long as its rollout is in
-// progress.
+// rolloutCache holds when this node first saw a deployment's rollout and unit states. It passes these times from one
+// period of leadership to the next, as long as the rollout is in progress.
 type rolloutCache struct {
 	rollout seenRollout
 	units   map[storage.UnitRef]seenState
-	// looked is the end of the last run that reconciled the deployment.
+	// looked is when the last leader run that reconciled the deployment ended.
 	looked time.Time
 }
 
-// rememberedFor is how long seen states are kept if no run of this process refreshes them.
+// rememberedFor is how long a rolloutCache is kept if this process does not reconcile its deployment again.
 const rememberedFor = 24 * time.Hour
 
-// remember returns the seen states to pass on to the next run of this process. This run must have
-// ended.
+// remember returns the first-seen times of rollouts in progress, for the next time that this process becomes the
+// leader. The run r must have ended.
 func (r *run) remember() map[string]rolloutCache {
 	now := time.Now()
 	r.mu.Lock() // a caller may have obtained the run just before it ended
@@ -124,7 +125,7 @@ func (r *run) remember() map[string]rolloutCache {
 	maps.Copy(kept, r.remembered)
 	maps.DeleteFunc(kept, func(_ string, m rolloutCache) bool { return now.Sub(m.looked) > rememberedFor })
 	for key, k := range r.deployments {
-		if k.looked {
+		if k.rolloutTracked {
 			delete(kept, key)
 		}
 		if k.rollout.seen.IsZero() {

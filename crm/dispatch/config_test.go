@@ -20,7 +20,7 @@ func TestConfig(t *testing.T) {
 		"poll max must not be below poll min":    func(c *Config) { c.PollMax = c.PollMin - 1 },
 		"backoffs must be ordered":               func(c *Config) { c.BackoffLong = c.BackoffMax - 1 },
 		"progress deadline must be positive":     func(c *Config) { c.ProgressDeadline = 0 },
-		"uncertain period must not be negative":  func(c *Config) { c.UncertainPeriod = -1 },
+		"uncertain period must not be negative":  func(c *Config) { c.LateDeployPeriod = -1 },
 	} {
 		cfg := DefaultConfig()
 		change(&cfg)

@@ -66,7 +66,7 @@ type fusedFleet struct {
 func (f fusedFleet) Client(name string) (crm.Client, bool) {
 	client, known := f.Fleet.Client(name)
 	fused := fusedClient{Client: client, fuse: f.fuse}
-	if kubernetes := crm.Reach(client).Kubernetes; kubernetes != nil {
+	if kubernetes := crm.AccessOf(client).Kubernetes; kubernetes != nil {
 		return struct {
 			fusedClient
 			crm.Kubernetes
@@ -306,7 +306,7 @@ func (w *world) madeBeforeBroken(t *testing.T, made, broken string) {
 	at := func(cluster, name string, effect sim.Effect) uint64 {
 		for _, call := range w.sims[cluster].Calls(0) {
 			if call.Name == name && (effect == "" || call.Effect == effect) {
-				return call.Order
+				return call.GlobalSeq
 			}
 		}
 		return 0

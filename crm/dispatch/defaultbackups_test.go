@@ -32,7 +32,7 @@ func TestWhichDeploymentsAreBackedUpByDefault(t *testing.T) {
 		"no guard":                   {unguarded: true, wantDefault: true, wantReason: model.ReasonBackupNeedsGuard},
 		"written, no guard":          {written: nightly, unguarded: true},
 	} {
-		x := &backups{scope: &scope{deps: Deps{DestinationTrouble: func() string { return c.trouble }}}}
+		x := &backups{scope: &scope{deps: Deps{BackupDestinationProblem: func() string { return c.trouble }}}}
 		d := model.Deployment{Backup: c.written}
 		d.Defaults.Safe, d.BackupStatus.ByDefault = !c.older, c.begun
 		units := []model.UnitStatus{{Phase: model.UnitRunning, UnitProtection: model.UnitProtection{Disk: model.UnitDisk{ServesObjects: !c.unguarded}}}}

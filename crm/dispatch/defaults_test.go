@@ -124,8 +124,8 @@ func TestDefaultVolumeKeepsObjects(t *testing.T) {
 func TestDefaultVolumeFallsBackToMemory(t *testing.T) {
 	t.Parallel()
 	for fault, cause := range map[sim.VolumeFault]string{
-		platform.NoDefaultClass: "there is no default storage class",
-		platform.OldDataGrid:    "the data grid does not write to disk",
+		platform.NoDefaultStorageClass: "there is no default storage class",
+		platform.OldDataGrid:           "the data grid does not write to disk",
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			withVolumeFault(t, unspecified("img:1"), fault, func(w *world) {
@@ -141,7 +141,7 @@ func TestDefaultVolumeFallsBackToMemory(t *testing.T) {
 }
 
 func TestPersistentClassNeverFallsBack(t *testing.T) {
-	withVolumeFault(t, persistent("img:1"), platform.NoDefaultClass, func(w *world) {
+	withVolumeFault(t, persistent("img:1"), platform.NoDefaultStorageClass, func(w *world) {
 		w.unitSays("to choose memory, set state_spec.persistent: false")
 		w.pass(time.Minute)
 		if u := w.unitIn("a"); u.Volume == nil || u.Phase == model.UnitRunning {
@@ -153,7 +153,7 @@ func TestPersistentClassNeverFallsBack(t *testing.T) {
 }
 
 func TestDefaultVolumeWaitsForASlowClaim(t *testing.T) {
-	withVolumeFault(t, unspecified("img:1"), platform.NeverBinds, func(w *world) {
+	withVolumeFault(t, unspecified("img:1"), platform.ClaimsNeverBind, func(w *world) {
 		w.pass(2 * pastPatience)
 		w.unitSays("gave no")
 		w.sims["a"].SetFaults(sim.Faults{})
@@ -188,7 +188,7 @@ func TestBrokenReleaseStopsAtOneSite(t *testing.T) {
 			withSites(t, unspecified("img:1"), func(t *testing.T, w *world) {
 				w.runWithObjects(atEdge("edge", &model.Rollout{Strategy: strategy}))
 				for _, site := range w.sims {
-					site.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:2", Waiting: "ImagePullBackOff"}}})
+					site.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:2", WaitingReason: "ImagePullBackOff"}}})
 				}
 				w.putPackage(unspecified("img:2"))
 				w.pass(time.Hour)
@@ -204,7 +204,7 @@ func TestBrokenReleaseStopsAtOneSite(t *testing.T) {
 
 func TestDefaultCPULimit(t *testing.T) {
 	t.Parallel()
-	for fault, want := range map[sim.VolumeFault]string{"": "", platform.NoCPULimit: model.ReasonCallsOverlap} {
+	for fault, want := range map[sim.VolumeFault]string{"": "", platform.RejectCPULimits: model.ReasonCallsOverlap} {
 		t.Run("fault "+string(fault), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

@@ -63,43 +63,47 @@ type Deps struct {
 	Metrics *metrics.Set
 	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
 	AllUpgraded func() error
-	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
-	// has. It may be nil.
+	// MissingModule returns an error if one of the URLs points to a WebAssembly module that this control plane should
+	// store, but that no node has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
 	// May be nil.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
-	// DestinationTrouble returns the reason why default backups can't begin, or "". It must not block. If it is nil, no
-	// deployment gets those, and no unit has a verdict about their lack.
-	DestinationTrouble func() string
+	// BackupDestinationProblem returns the reason why default backups cannot begin, or "". It must not block. If it is
+	// nil, no deployment gets default backups, and no unit reports that it lacks backups.
+	BackupDestinationProblem func() string
 	// BackupFailures returns why the last scheduled backup of each cluster has failed, or "" if it has succeeded. It
 	// leaves out the clusters that it knows nothing about. It must not block, and may be nil.
 	BackupFailures func(deployment string) map[string]string
-	// AddLosses notes the open losses in a deployment's records, and clears each EmptiedAt that is decided. It may be nil.
+	// AddLosses sets the number of unresolved data losses in a deployment's unit records. It also clears a record's
+	// EmptiedAt once it is known whether the emptied volume lost data. It may be nil.
 	AddLosses func(deployment string, units []model.UnitStatus)
-	// AddDeliveries notes in a deployment's records how far its publications have come. It may be nil.
+	// AddDeliveries updates a deployment's unit records with the delivery state of its publications. It may be nil.
 	AddDeliveries func(deployment string, units []model.UnitStatus)
-	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Viewers see the text of its
-	// error. If it is nil, no change waits for a backup.
+	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Users with the viewer role can
+	// read the text of its error. If it is nil, no change waits for a backup.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
-	// Rescue backs up a cluster whose volume was full, and returns the id of the backup. It may be nil.
-	Rescue func(ctx context.Context, deployment, cluster string) (string, error)
-	// Silence is health.Monitor.Silence. It may be nil.
-	Silence func(cluster string) time.Duration
+	// BackUpFullVolume backs up a cluster whose volume was full, and returns the id of the backup. It may be nil.
+	BackUpFullVolume func(ctx context.Context, deployment, cluster string) (string, error)
+	// SinceLastAnswer returns how long ago a cluster last answered a probe or a call. It may be nil.
+	SinceLastAnswer func(cluster string) time.Duration
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.
 	Now func() time.Time
-	// Lag is lag.Meter.Total. If it is nil, the leader never lags.
-	Lag func() time.Duration
+	// LeaderLag returns the total time for which this process has been stalled so far; see lag.Meter. If it is nil, the
+	// lag counts as 0.
+	LeaderLag func() time.Duration
 	// Fence maps a leader's term to the term sent to a cluster's CRM. If it is nil, the term is
 	// sent unchanged.
 	Fence func(cluster string, term uint64) uint64
-	// Heard receives the result of each call that carried such a term, when the call began, and
-	// whether it was meant to change something. It must not block. May be nil.
-	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
-	// Suspect is told of a cluster whose watch has lost its connection. It must not block. May be nil.
-	Suspect func(cluster string)
+	// OnCallResult receives the result of each call that carried a fencing term. began is when the call began, shown is
+	// the term that was sent, and changes says whether the call was meant to change something. It must not block, and
+	// may be nil.
+	OnCallResult func(cluster string, began time.Time, shown uint64, changes bool, err error)
+	// ProbeSoon requests an immediate health probe of a cluster, for example because its watch has lost the connection.
+	// It must not block, and may be nil.
+	ProbeSoon func(cluster string)
 }
 
 // Dispatcher makes the clusters run what the deployments ask for. It works only during Run, which
@@ -109,11 +113,12 @@ type Dispatcher struct {
 	cfg     Config
 	deps    Deps
 	metrics *dispatcherMetrics
-	// clusterBuffers holds lists of all clusters for reuse. No plan points into them.
+	// clusterBuffers is a pool of slices for the list of all clusters. They can be reused, because no plan keeps a
+	// pointer into them.
 	clusterBuffers sync.Pool
 
-	// mu guards current (the active run), polled (the clusters whose units are polled one by one)
-	// and remembered (the states that earlier runs saw).
+	// mu guards current (the active run), polled (the clusters whose units are polled one by one) and remembered (when
+	// earlier runs first saw each rollout in progress).
 	mu         sync.Mutex
 	current    *run
 	polled     map[string]bool
@@ -136,17 +141,17 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}
-	if deps.Lag == nil {
-		deps.Lag = func() time.Duration { return 0 }
+	if deps.LeaderLag == nil {
+		deps.LeaderLag = func() time.Duration { return 0 }
 	}
 	if deps.Fence == nil {
 		deps.Fence = func(_ string, term uint64) uint64 { return term }
 	}
-	if deps.Heard == nil {
-		deps.Heard = func(string, time.Time, uint64, bool, error) {}
+	if deps.OnCallResult == nil {
+		deps.OnCallResult = func(string, time.Time, uint64, bool, error) {}
 	}
-	if deps.Suspect == nil {
-		deps.Suspect = func(string) {}
+	if deps.ProbeSoon == nil {
+		deps.ProbeSoon = func(string) {}
 	}
 	d := &Dispatcher{cfg: cfg, deps: deps, polled: map[string]bool{}}
 	d.clusterBuffers.New = func() any { return new([]plan.Cluster) }
@@ -199,7 +204,7 @@ func (d *Dispatcher) begin(r *run) {
 	d.current, r.remembered = r, d.remembered
 }
 
-// end is called when a run has stopped completely.
+// end clears the active run, and keeps its rollout timings for the next run. r must have stopped completely.
 func (d *Dispatcher) end(r *run) {
 	remembered := r.remember()
 	d.mu.Lock()
@@ -207,10 +212,10 @@ func (d *Dispatcher) end(r *run) {
 	d.current, d.remembered = nil, remembered
 }
 
-// IsBehind reports whether many calls wait for their turns.
-func (d *Dispatcher) IsBehind() bool {
+// HasBacklog reports whether many calls to clusters are waiting in the call queue.
+func (d *Dispatcher) HasBacklog() bool {
 	r := d.running()
-	return r != nil && r.turns.IsBehind()
+	return r != nil && r.limiter.HasBacklog()
 }
 
 // running returns the active run, or nil if there is none.
@@ -220,7 +225,7 @@ func (d *Dispatcher) running() *run {
 	return d.current
 }
 
-// phases counts the units known to the active run, for metrics.
+// phases returns the number of units in a phase, for metrics. It returns 0 if this node is not the leader.
 func (d *Dispatcher) phases(phase model.UnitPhase) float64 {
 	r := d.running()
 	if r == nil {
@@ -240,7 +245,7 @@ func (d *Dispatcher) depth() float64 {
 
 func (d *Dispatcher) queued(p queue.Priority) float64 {
 	if r := d.running(); r != nil {
-		return float64(r.turns.Count(p))
+		return float64(r.limiter.Count(p))
 	}
 	return 0
 }

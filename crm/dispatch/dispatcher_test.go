@@ -163,7 +163,7 @@ func TestObservedConditionIsTaken(t *testing.T) {
 		w.lead(1)
 		w.put(cart("a"))
 		w.running()
-		report := Report{Unit: w.onlyUnitIn("a"), Deployment: "cart", Condition: "Failed", Message: "out of\nmemory"}
+		report := UnitReport{Unit: w.onlyUnitIn("a"), Deployment: "cart", Condition: "Failed", Message: "out of\nmemory"}
 		w.sims["a"].SetFaults(sim.Faults{Condition: "Failed"})
 		w.leader().Observe("a", report)
 		until(t, "down", func() bool { return w.deployment().Condition == model.DeploymentDown })
@@ -178,8 +178,8 @@ func TestObservedConditionIsTaken(t *testing.T) {
 		w.running()
 		// A request for an unknown deployment does nothing.
 		before := w.store.Status().AppliedIndex
-		w.leader().Observe("a", Report{Unit: "nobody", Deployment: "cart", Lost: true})
-		w.leader().Observe("a", Report{Unit: "nobody", Deployment: "nobody", Lost: true})
+		w.leader().Observe("a", UnitReport{Unit: "nobody", Deployment: "cart", Lost: true})
+		w.leader().Observe("a", UnitReport{Unit: "nobody", Deployment: "nobody", Lost: true})
 		r := w.leader().running()
 		until(t, "the reports were looked at", func() bool {
 			r.mu.Lock()
@@ -291,7 +291,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 		w.sims["a"].SetFaults(sim.Faults{Hang: true})
 		d := w.dispatcher(metrics.NewSet())
 		w.start(d, 1)
-		turns := w.leader().running().turns
+		turns := w.leader().running().limiter
 		w.put(cart("a"))
 		other := cart("a")
 		other.Key = "other"
@@ -303,7 +303,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 		}
 		until(t, "cart has the only slot", func() bool {
 			synctest.Wait() // its call comes a moment after what is recorded
-			return phase("cart", model.UnitPending)() && turns.Count(queue.Begins) == 0
+			return phase("cart", model.UnitPending)() && turns.Count(queue.PriorityNew) == 0
 		})
 		w.put(other)
 		until(t, "other waits", phase("other", model.UnitPending))
@@ -324,7 +324,7 @@ func TestUncertainDeployIsDeletedTwice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// On a busy machine the first deletion may take that long.
-		w := newWorld(t, withTimeout("a", "200ms"), withConfig(func(c *Config) { c.UncertainPeriod = 4 * time.Second }))
+		w := newWorld(t, withTimeout("a", "200ms"), withConfig(func(c *Config) { c.LateDeployPeriod = 4 * time.Second }))
 		// There is no answer, so the unit may come into being at any time.
 		w.sims["a"].SetFaults(sim.Faults{Calls: []string{"deploy"}, Hang: true})
 		w.lead(1)
@@ -438,7 +438,7 @@ func TestOverGRPC(t *testing.T) {
 			t.Errorf("unit: got %s still, want another one", got)
 		}
 		lost := w.onlyUnitIn("a")
-		if _, err := w.sims["a"].Lose(lost); err != nil {
+		if _, err := w.sims["a"].LoseUnit(lost); err != nil {
 			t.Fatal(err)
 		}
 		w.leader().PollUnits("a", true)
@@ -537,7 +537,7 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 	t.Parallel()
 	for name, see := range map[string]func(*world, string){
 		"told by drift": func(w *world, id string) {
-			w.leader().Observe("a", Report{Unit: id, Deployment: "cart", Lost: true})
+			w.leader().Observe("a", UnitReport{Unit: id, Deployment: "cart", Lost: true})
 		},
 		"found by a poll": func(w *world, _ string) { w.leader().PollUnits("a", true) },
 	} {
@@ -549,7 +549,7 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 				w.put(cart("a"))
 				w.running()
 				id := w.onlyUnitIn("a")
-				if lost, err := w.sims["a"].Lose(id); !lost || err != nil {
+				if lost, err := w.sims["a"].LoseUnit(id); !lost || err != nil {
 					t.Fatalf("lose: got %v, %v, want true, nil", lost, err)
 				}
 				see(w, id)

@@ -117,7 +117,7 @@ func newPlayer(t *testing.T, seed int) *player {
 	p.world = newWorld(t, withClusters("c", "d"), onPlatform(new(*sim.Platform), true), func(w *world, sims map[string]*sim.Config) {
 		w.cfg = DefaultConfig()
 		w.cfg.PollMin, w.cfg.PollMax = 2*time.Second, 10*time.Second
-		brief := sim.PlatformConfig{Delays: sim.PlatformDelays{Grace: 6 * time.Second}} // polls of ending pods are costly
+		brief := sim.PlatformConfig{Delays: sim.PlatformDelays{GracePeriod: 6 * time.Second}} // polls of ending pods are costly
 		linked := sim.NewPlatform(brief)
 		for _, cfg := range sims {
 			if cfg.Platform = linked; p.everywhere {
@@ -140,7 +140,7 @@ func newPlayer(t *testing.T, seed int) *player {
 }
 
 func drawnFaults(offline bool) sim.Faults {
-	images := []sim.ImageFault{{Image: "stuck:*", Waiting: "ImagePullBackOff"}, {Image: "*", Boot: sim.Duration(2 * frameTime)}}
+	images := []sim.ImageFault{{Image: "stuck:*", WaitingReason: "ImagePullBackOff"}, {Image: "*", BootTime: sim.Duration(2 * frameTime)}}
 	return sim.Faults{Refuse: offline, Images: images, Units: []sim.UnitFault{{Image: "throws:*", MethodsThrow: "it throws"}}}
 }
 

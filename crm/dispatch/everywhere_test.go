@@ -229,7 +229,7 @@ func TestASiteWithoutVolumesWaits(t *testing.T) {
 func TestANewSiteRunsTheGoodRevision(t *testing.T) {
 	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
 		w.runWithObjects(atEdge("edge", &model.Rollout{Canary: &[]string{"a"}, ProgressDeadline: new(model.Duration("1m"))}))
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:bad", Waiting: "ImagePullBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:bad", WaitingReason: "ImagePullBackOff"}}})
 		w.putPackage(persistent("img:bad"))
 		w.settlesAt("DEPLOYING Failed 0 of 3 sites; 1 failing, 2 waiting")
 		w.label("edge", "d")
@@ -372,7 +372,7 @@ func TestSitesAreCalledInTurns(t *testing.T) {
 		w.put(d)
 		w.lead(1)
 		for _, want := range []int{testTurns, len(w.sims)} {
-			w.pass(queue.ShortTurn * 3 / 4)
+			w.pass(queue.SlotTimeout * 3 / 4)
 			got := 0
 			for _, s := range w.sims {
 				got += len(s.Units())

@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// fetches asks sites to fetch the modules for their turn, or for their next window.
+// fetches asks sites to download a revision's WebAssembly modules in advance: before the rollout reaches them, or
+// before their next window.
 type fetches struct {
 	*scope
 
@@ -23,10 +24,11 @@ type fetches struct {
 	byKey map[string]map[string]*moduleFetch
 }
 
-// An agent drops a module that nothing has asked for in an hour, and ends a download after two minutes.
-const fetchInterval, longestFetchPause = 30 * time.Minute, 30 * time.Second
+// These intervals keep the requests frequent enough: an agent drops a cached module that nobody has asked for in an
+// hour, and cancels a download that nobody has asked about for two minutes.
+const fetchInterval, maxFetchPause = 30 * time.Minute, 30 * time.Second
 
-// moduleFetch follows the modules of some content at a site, until stop is called.
+// moduleFetch tracks the download of one unit's modules at a site, until stop is called.
 type moduleFetch struct {
 	decision.Fetch
 	stop context.CancelFunc
@@ -43,7 +45,7 @@ func (x *fetches) states(key string) map[string]decision.Fetch {
 	return states
 }
 
-// start has the sites fetch the modules of some units, and stops asking for all others.
+// start asks the sites of the given units to download those units' modules, and cancels the deployment's other fetches.
 func (x *fetches) start(ctx context.Context, key string, units []model.DeploymentUnit) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -52,7 +54,7 @@ func (x *fetches) start(ctx context.Context, key string, units []model.Deploymen
 		f := known[unit.TargetCluster]
 		if f == nil || f.Content != unit.Content() {
 			ctx, stop := context.WithCancel(ctx)
-			f = &moduleFetch{decision.Fetch{Content: unit.Content(), Download: rollout.Download{Lacks: true}}, stop}
+			f = &moduleFetch{decision.Fetch{Content: unit.Content(), ModuleDownload: rollout.ModuleDownload{Incomplete: true}}, stop}
 			x.wg.Go(func() { x.follow(ctx, unit, f) })
 		}
 		kept[unit.TargetCluster] = f
@@ -65,43 +67,45 @@ func (x *fetches) start(ctx context.Context, key string, units []model.Deploymen
 	keep(x.byKey, key, kept)
 }
 
-// follow asks the site again and again. The pause grows with the length of the download.
+// follow asks the site for the unit's modules repeatedly, until ctx ends. The longer a download takes, the longer the
+// pause between requests.
 func (x *fetches) follow(ctx context.Context, unit model.DeploymentUnit, f *moduleFetch) {
-	lane := queue.LaneKey{Cluster: unit.TargetCluster, Kind: queue.ReadLane}
-	for began, priority := time.Now(), queue.Begins; ctx.Err() == nil; {
+	lane := queue.LimitKey{Cluster: unit.TargetCluster, Kind: queue.ReadCalls}
+	for began, priority := time.Now(), queue.PriorityNew; ctx.Err() == nil; {
 		lacks := make(chan bool, 1)
-		x.turns.Submit(&queue.Ticket{Lane: lane, Key: unit.DeploymentKey, Priority: priority, Call: func() { lacks <- x.ask(ctx, unit, f) }})
+		x.limiter.Submit(&queue.Ticket{Limit: lane, Key: unit.DeploymentKey, Priority: priority, Call: func() { lacks <- x.ask(ctx, unit, f) }})
 		select {
 		case <-ctx.Done():
 		case more := <-lacks:
-			pause := min(x.cfg.PollMin+time.Since(began)/4, longestFetchPause)
+			pause := min(x.cfg.PollMin+time.Since(began)/4, maxFetchPause)
 			if !more {
-				pause, priority = fetchInterval, queue.Routine
+				pause, priority = fetchInterval, queue.PriorityRoutine
 			}
 			wait.For(ctx, pause)
 		}
 	}
 }
 
-// ask reports whether the site is to be asked again soon. A call that fails leaves the state as it is.
+// ask asks the site once to download the unit's modules, and reports whether to ask again soon. If the call fails, f
+// stays unchanged.
 func (x *fetches) ask(ctx context.Context, unit model.DeploymentUnit, f *moduleFetch) bool {
 	k := x.kubernetesOf(unit.TargetCluster)
 	if k == nil || ctx.Err() != nil {
 		return true
 	}
-	var now rollout.Download
+	var now rollout.ModuleDownload
 	if _, err := k.CacheModules(ctx, crm.Origin{Deployment: unit.DeploymentKey}, unit); crm.ClassOf(err) == crm.ClassPending {
-		now = rollout.Download{Lacks: true, Progress: causeText(err), Unusable: errors.Is(err, crm.ErrModuleUnusable)}
+		now = rollout.ModuleDownload{Incomplete: true, Progress: causeText(err), Unusable: errors.Is(err, crm.ErrModuleUnusable)}
 	} else if err != nil {
 		return true
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if now != f.Download {
-		f.Download = now
+	if now != f.ModuleDownload {
+		f.ModuleDownload = now
 		x.queue.Add(unit.DeploymentKey)
 	}
-	return now.Lacks
+	return now.Incomplete
 }
 
 func (x *fetches) forget(key string) {

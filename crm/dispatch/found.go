@@ -11,14 +11,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// noteFor returns the note to attach to a unit.
+// noteFor returns the metadata to attach to a unit in Kubernetes. It names the unit's deployment and settings, so that
+// a rebuilt control plane can recognize the unit.
 func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	if record.Grid == "" {
 		return crm.Note{} // the unit's original settings are unknown
 	}
 	note := crm.Note{
 		Unit: cmp.Or(record.CRMID, record.ID), Deployment: d.Key,
-		Grid: record.Grid, Stateful: record.Stateful, Copies: record.Copies, ShardType: d.ShardType, Volume: record.Volume,
+		GridDigest: record.Grid, Stateful: record.Stateful, Replicates: record.Copies, ShardType: d.ShardType, Volume: record.Volume,
 		Defaults: d.Defaults,
 	}
 	if record.Volume != nil {
@@ -33,7 +34,7 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 // findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
 // The cluster may have been unreachable when the deployment was new. If there are several units, it
 // prefers one whose data grid can be kept.
-func (x caller) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall) (o decision.Result) {
+func (x caller) findRunning(ctx context.Context, cluster crm.ClusterAccess, c unitCall) (o decision.Result) {
 	if cluster.Kubernetes == nil || !c.first || c.call != decision.CallDeploy {
 		return decision.Result{}
 	}
@@ -44,12 +45,12 @@ func (x caller) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall
 		switch {
 		case note.Unit == c.unit.ID:
 			// It is the unit that we are about to deploy, but it may have been changed in place since.
-			if o = look(ctx, cluster, c); o.Err == nil && (o.Seen.Gone || c.record.CRMID != "") {
+			if o = makeVerifyCall(ctx, cluster, c); o.Err == nil && (o.Observation.Gone || c.record.CRMID != "") {
 				return decision.Result{}
 			}
 			return o
-		case o.Found == nil || o.Found.Grid != c.record.Grid && note.Grid == c.record.Grid:
-			o.Found = &notes[i]
+		case o.FoundUnit == nil || o.FoundUnit.GridDigest != c.record.Grid && note.GridDigest == c.record.Grid:
+			o.FoundUnit = &notes[i]
 		}
 	}
 	return o

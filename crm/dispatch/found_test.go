@@ -74,8 +74,8 @@ func TestRebuiltFromDocuments(t *testing.T) {
 			}
 			stop()
 		}
-		if got := p.Lost(cartClass); got != (sim.Losses{}) || len(p.Ended()) > 0 {
-			t.Errorf("lost %+v, ended %+v, want nothing", got, p.Ended())
+		if got := p.Lost(cartClass); got != (sim.Losses{}) || len(p.EndedGrids()) > 0 {
+			t.Errorf("lost %+v, ended %+v, want nothing", got, p.EndedGrids())
 		}
 
 		// What would need another data grid waits, as it does where the unit is recorded.
@@ -124,7 +124,7 @@ func TestFoundElsewhere(t *testing.T) {
 			t.Fatalf("cluster a: got units %v, want %s still", got, note.Unit)
 		}
 		w.sims["a"].SetFaults(sim.Faults{})
-		w.leader().TakeOver("a", note)
+		w.leader().AdoptUnit("a", note)
 		until(t, "its objects are carried along", func() bool { return slices.Contains(w.events("cart"), "ObjectsCarried") })
 		w.settledIn("b")
 		if ids, err := w.sims["b"].Gateway().List(cartClass); err != nil || len(ids) != 20 {
@@ -215,7 +215,7 @@ func TestManyAreFound(t *testing.T) {
 		w.putPackage(twoRoutes("img:2"))
 		until(t, "all notes are written", func() bool {
 			client, _ := w.fleet.Client("a")
-			notes, err := crm.Reach(client).Kubernetes.Notes(t.Context(), crm.Origin{}, "")
+			notes, err := crm.AccessOf(client).Kubernetes.UnitNotes(t.Context(), crm.Origin{}, "")
 			return err == nil && len(notes) == len(keys)
 		})
 		before := settled()

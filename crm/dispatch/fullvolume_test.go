@@ -37,7 +37,7 @@ func TestAReleasePassesAFullSite(t *testing.T) {
 		w.addGuard("b")
 		w.guardsReport("b", "disk-full")
 		d := w.deployment()
-		if s := d.Summary(); s.State != model.StateDegraded || w.unitIn("b").Phase != model.UnitRunning || w.leader().phases(outOfRoom) != 1 {
+		if s := d.Summary(); s.State != model.StateDegraded || w.unitIn("b").Phase != model.UnitRunning || w.leader().phases(volumeFullPhase) != 1 {
 			t.Errorf("got %+v and the unit %+v", s, w.unitIn("b"))
 		}
 		w.putPackage(persistent("img:2"))
@@ -60,7 +60,7 @@ func TestADataGridIsSparedAfterAFullVolume(t *testing.T) {
 		var attempts atomic.Int32
 		lead := func(term uint64) (stop func()) {
 			d := w.dispatcher(metrics.NewSet())
-			d.deps.Rescue = func(context.Context, string, string) (string, error) {
+			d.deps.BackUpFullVolume = func(context.Context, string, string) (string, error) {
 				if attempts.Add(1) == 1 {
 					return "", errors.New("the destination is away")
 				}

@@ -92,7 +92,7 @@ func TestAFailingSiteFailsNoNewSelection(t *testing.T) {
 		d.TargetEnvs = []string{"a", "b"}
 		w.put(d)
 		w.settlesAt("RUNNING Complete 2 of 2 sites")
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "ImagePullBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", WaitingReason: "ImagePullBackOff"}}})
 		w.loseUnit("a")
 		w.pass(5 * time.Minute)
 		d.TargetEnvs = nil

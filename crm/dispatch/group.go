@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A group is reconciled under one key, PACKAGE/GROUP. No deployment's key has a slash. The keys of its members are
-// merged into that one in the queue, so all other parts of a run go on using those.
+// A group of deployments is reconciled under one queue key, PACKAGE/GROUP. It cannot collide with a deployment's key,
+// which has no slash. The work queue maps the members' keys to the group's key, so the rest of the dispatcher keeps
+// using the members' keys.
 
 // groupKeyOf returns the key of a deployment's group, or "".
 func groupKeyOf(d *model.Deployment) string {
@@ -22,16 +23,17 @@ func groupKeyOf(d *model.Deployment) string {
 	return d.PackageName + "/" + d.Group()
 }
 
-// deploymentsOf returns the keys of the deployments that a key of the queue stands for.
+// deploymentsOf returns the deployment keys behind a work queue key: the members' keys for a group, and otherwise the
+// key itself.
 func (s *scope) deploymentsOf(key string) []string {
 	if strings.Contains(key, "/") {
-		return s.queue.Parts(key)
+		return s.queue.MergedKeys(key)
 	}
 	return []string{key}
 }
 
-// loadMembers loads the deployments that a key of the queue stands for. It returns none if they are gone, or if
-// another key must be reconciled first.
+// loadMembers loads the deployments behind a work queue key: a group's members, or a single deployment. It returns none
+// if they are gone, or if another key must be reconciled first.
 func (r *run) loadMembers(ctx context.Context, key string) ([]decision.Stored, error) {
 	if pkg, group, isGroup := strings.Cut(key, "/"); isGroup {
 		return r.loadGroup(ctx, key, pkg, group)
@@ -55,9 +57,10 @@ func (r *run) loadMembers(ctx context.Context, key string) ([]decision.Stored, e
 	return found, nil
 }
 
-// loadGroup loads all members in one view, so that it never sees half of a release.
+// loadGroup loads all members of a group in one read transaction, so that it never sees a release that has changed only
+// some of them.
 func (r *run) loadGroup(ctx context.Context, key, pkg, group string) ([]decision.Stored, error) {
-	merged := r.queue.Parts(key)
+	merged := r.queue.MergedKeys(key)
 	var members []model.Deployment
 	found, err := r.records.load(ctx, merged, func(reader storage.Reader) (err error) {
 		members, err = storage.DecodeGroup(reader, pkg, group)

@@ -97,7 +97,7 @@ func (w *world) undoAll(number uint64, keys ...string) {
 		histories = append(histories, w.historyOf(key))
 	}
 	var all storage.Together
-	for i, h := range rollout.Pad(histories) {
+	for i, h := range rollout.PadHistories(histories) {
 		all.Commands = append(all.Commands, w.putCommand(h.Find(number).Restore(w.member(keys[i]))))
 	}
 	w.apply(all)

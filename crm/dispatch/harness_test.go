@@ -157,7 +157,7 @@ func withConfig(change func(*Config)) option {
 	return func(w *world, _ map[string]*sim.Config) { change(&w.cfg) }
 }
 
-func withTurns(turns int) option { return withConfig(func(c *Config) { c.Turns = turns }) }
+func withTurns(turns int) option { return withConfig(func(c *Config) { c.CallSlots = turns }) }
 
 func withConcurrency(name string, limit uint32) option {
 	return withSpec(name, func(c *model.Cluster) { c.MaxConcurrency = &limit })
@@ -198,9 +198,9 @@ func newWorld(t *testing.T, options ...option) *world {
 	t.Cleanup(func() { _ = w.store.Close() })
 	d := &w.cfg
 	d.PollMin, d.PollMax, d.SettledPollInterval = 2*time.Millisecond, 20*time.Millisecond, 30*time.Millisecond
-	d.CopyPeriod, d.GridEnd, d.InspectDelay = 0, 0, 0
+	d.CopyPeriod, d.GridShutdownTime, d.InspectDelay = 0, 0, 0
 	d.BackoffMin, d.BackoffMax, d.BackoffLong = 5*time.Millisecond, 50*time.Millisecond, 100*time.Millisecond
-	d.RefusedRetryInterval, d.UncertainPeriod, d.CoalesceDelay = 30*time.Millisecond, 20*time.Millisecond, time.Millisecond
+	d.RefusedRetryInterval, d.LateDeployPeriod, d.CoalesceDelay = 30*time.Millisecond, 20*time.Millisecond, time.Millisecond
 	configs := map[string]*sim.Config{"a": {Name: "a"}, "b": {Name: "b"}}
 	for _, change := range options {
 		change(w, configs)
@@ -252,7 +252,7 @@ func (w *world) startSim(name string, cfg sim.Config) {
 		if w.network != nil {
 			cfg.Network = w.network
 		}
-		w.sims[name] = sim.StartFor(w.t, cfg)
+		w.sims[name] = sim.StartForTest(w.t, cfg)
 	}
 	if w.specs[name].Kubernetes != nil {
 		dir := filepath.Join(w.crm.SecretsDir, name)
@@ -401,7 +401,7 @@ func (w *world) start(d *Dispatcher, term uint64) (stop func()) {
 func (w *world) dispatcher(set *metrics.Set) *Dispatcher {
 	w.t.Helper()
 	deps := Deps{
-		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now, Lag: w.lag,
+		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now, LeaderLag: w.lag,
 		BackUpBefore: w.backUpBefore,
 	}
 	if w.direct {

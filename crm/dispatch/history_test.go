@@ -32,7 +32,7 @@ func TestAnyHistoryConverges(t *testing.T) {
 				// Long enough for a busy machine: an abandoned call may take effect up to this much
 				// later, and nothing is guaranteed beyond that. Deleting such a unit takes this long.
 				w := newWorld(t, withClusters("c", "d"), withTimeout("a", "150ms"), withTimeout("b", "150ms"), withTimeout("c", "150ms"), withTimeout("d", "150ms"),
-					withConfig(func(c *Config) { c.UncertainPeriod = 2 * time.Second }))
+					withConfig(func(c *Config) { c.LateDeployPeriod = 2 * time.Second }))
 				f := &fuse{}
 				w.leadAlways(f)
 				h := history{w: w, fuse: f, random: rand.New(rand.NewPCG(seed, 7)), clusters: names, deployments: []string{"cart", "d1", "d2", "d3"}}
@@ -128,7 +128,7 @@ func (h *history) lose(cluster string) {
 		return
 	}
 	unit := units[h.random.IntN(len(units))].Unit
-	if _, err := h.w.sims[cluster].Lose(unit.ID); err != nil {
+	if _, err := h.w.sims[cluster].LoseUnit(unit.ID); err != nil {
 		h.w.t.Error(err)
 	}
 }
@@ -163,7 +163,7 @@ func (h *history) settled() bool {
 			d.RolloutStatus.Phase == model.RolloutComplete && len(s.Units) == len(d.TargetEnvs)
 		for _, unit := range s.Units {
 			if decision.IsSettled(unit) && !slices.Contains(w.unitsIn(unit.Cluster), unit.ID) {
-				w.leader().Observe(unit.Cluster, Report{Unit: unit.ID, Deployment: key, Lost: true})
+				w.leader().Observe(unit.Cluster, UnitReport{Unit: unit.ID, Deployment: key, Lost: true})
 				done = false
 			}
 		}

@@ -43,33 +43,33 @@ func (r *run) readInputs(ctx context.Context, members []decision.Stored, pending
 func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision.Pending, clusters clusterFacts, now time.Time) (decision.Input, error) {
 	units := pending.Apply(s, now)
 	r.inspector.AddFindings(units)
-	r.rescues.addTo(s.Deployment.Key, units)
+	r.fullVolumeBackups.addTo(s.Deployment.Key, units)
 	r.backups.addFailures(&s.Deployment, units)
 	if r.deps.AddDeliveries != nil {
 		r.deps.AddDeliveries(s.Deployment.Key, units)
 	}
 	recordedDefaults := s.Deployment.Defaults
 	s.Deployment.Defaults = r.deps.defaultsOf(s.Deployment)
-	pending.PlaceFound(&s.Deployment)
+	pending.PlaceWhereFound(&s.Deployment)
 	pending.TakeFoundDefaults(&s)
 	if s.Deployment.Defaults.Safe && !recordedDefaults.Safe && !r.deps.allKnowDefaults() { // a node of the previous release would not raise the format
 		s.Deployment.Defaults = recordedDefaults
 	}
 	in := decision.Input{
-		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now,
-		AsksSites: !r.cfg.AssumeChecksPass, RecordedDefaults: recordedDefaults,
+		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), StablePeriod: r.cfg.StablePeriod, Now: now,
+		WaitsForSites: !r.cfg.AssumeChecksPass, RecordedDefaults: recordedDefaults,
 		Cluster: clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
-		Known:  func(cluster string) bool { return clusters.of(cluster).exists },
-		Open:   func(cluster string) bool { return clusters.of(cluster).open },
-		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
-		Site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
+		ClusterExists: func(cluster string) bool { return clusters.of(cluster).exists },
+		MayCall:       func(cluster string) bool { return clusters.of(cluster).open },
+		Outage:        func(cluster string) *status.Outage { return clusters.of(cluster).outage },
+		Site:          func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
 	in.Backups, in.BackedUp = r.backups.statusOf(&s.Deployment, units)
 	if policy := s.Deployment.EffectiveBackup(); policy != nil && r.deps.BackUpBefore != nil {
 		in.BacksUpFirst, in.CollectsChanges = policy.BeforeChange, policy.Changes
 		in.BackupsBefore = r.backups.states(s.Deployment.Key)
 	}
-	in.Insight = r.insight(s.Deployment, in.Units)
+	in.LeaderState = r.leaderStateOf(s.Deployment, in.Units)
 	in.ShardType = shardType(s.Deployment)
 	if in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
 		in.NeedsFormat = true
@@ -94,14 +94,14 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	return in, nil
 }
 
-// verify advances the verification of an input's records, and sets its doubts. It must precede plan.Keep, because
-// it decides what the units are known to run.
+// verify advances the verification of restored or discovered unit records against their clusters, and sets
+// in.VerificationLimits. It must run before plan.MatchRecorded, because it decides what the units are known to run.
 func (r *run) verify(ctx context.Context, in *decision.Input) error {
 	if !in.Stored.WasRestored() && !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Verification.State != "" }) {
 		return nil
 	}
 	var older []plan.Plan
-	if in.Stored.WasRestored() && in.IsGuarded() {
+	if in.Stored.WasRestored() && in.NeedsVerification() {
 		var err error
 		if older, err = r.planRevisions(ctx, in); err != nil {
 			return err
@@ -111,7 +111,7 @@ func (r *run) verify(ctx context.Context, in *decision.Input) error {
 	return nil
 }
 
-// planRevisions returns the plans of those stored revisions that have one.
+// planRevisions plans each stored revision of a deployment, and leaves out the revisions that cannot be planned.
 func (r *run) planRevisions(ctx context.Context, in *decision.Input) (plans []plan.Plan, err error) {
 	var update *plan.Plan
 	if !in.Desired.Unplanned {
@@ -129,11 +129,12 @@ func (r *run) planRevisions(ctx context.Context, in *decision.Input) (plans []pl
 	return plans, err
 }
 
-// clusterFacts reads each cluster once for a reconcile, which asks about it many times. It belongs to one goroutine.
+// clusterFacts caches the facts about each cluster during one reconcile, which asks for them many times. It is not safe
+// for concurrent use.
 type clusterFacts struct {
 	r     *run
 	known map[string]*clusterFact
-	// windows holds each window once, by its text.
+	// windows caches the parsed windows by their text, because many clusters share one.
 	windows map[string]*model.Window
 }
 
@@ -159,13 +160,13 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	switch {
 	case exists && !plan.Reachable(view.Health):
 		f.site.Link, f.outage = rollout.Offline, cmp.Or(f.outage, status.OutageOf(view.Health))
-		f.site.Eviction = view.Health.Eviction()
+		f.site.PodEvictionMessage = view.Health.Eviction()
 	case !f.open, view.Health.IsSilent():
-		f.site.Link = rollout.Faltering
-	case view.Health.Agent != nil && c.r.deps.Silence != nil:
-		f.site.Silence = c.r.deps.Silence(cluster)
+		f.site.Link = rollout.Unresponsive
+	case view.Health.Agent != nil && c.r.deps.SinceLastAnswer != nil:
+		f.site.SinceLastAnswer = c.r.deps.SinceLastAnswer(cluster)
 	}
-	f.site.Lost, f.site.Environments = f.outage != nil, view.Spec.Environments
+	f.site.InOutage, f.site.Environments = f.outage != nil, view.Spec.Environments
 	if text := view.Spec.Window; text != "" {
 		if c.windows[text] == nil {
 			c.windows[text] = model.WindowOf(text)
@@ -185,7 +186,8 @@ func (c clusterFacts) capabilitiesOf(cluster string) plan.Capabilities {
 	return c.of(cluster).capabilities
 }
 
-// noteMissingVolumes marks the records of a deployment that belongs on a volume by default, and runs in memory.
+// noteMissingVolumes sets LacksVolume in the records of running units that should have a volume by default, but keep
+// their objects in memory.
 func noteMissingVolumes(in *decision.Input) {
 	if in.Desired.Unplanned || in.Desired.Deleting {
 		return

@@ -13,7 +13,7 @@ import (
 )
 
 func crashing(service string) sim.Faults {
-	return sim.Faults{Images: []sim.ImageFault{{Image: "ghcr.io/*/*/" + service + ":*", Waiting: "CrashLoopBackOff"}}}
+	return sim.Faults{Images: []sim.ImageFault{{Image: "ghcr.io/*/*/" + service + ":*", WaitingReason: "CrashLoopBackOff"}}}
 }
 
 func (w *world) countEvents(reason string) int {
@@ -51,12 +51,12 @@ func TestAFailingGatewayIsReported(t *testing.T) {
 				w.stopLeader()
 				w.lead(2)
 				w.pass(time.Hour)
-				if got := w.leader().phases(cutOff); got != 1 {
+				if got := w.leader().phases(gatewayFailing); got != 1 {
 					t.Errorf("an hour after a change of leader, the metric is %v", got)
 				}
 				fault.end(a)
 				w.pass(30 * time.Second)
-				if d := w.deployment(); d.Summary().State != model.StateRunning || w.leader().phases(cutOff) != 0 {
+				if d := w.deployment(); d.Summary().State != model.StateRunning || w.leader().phases(gatewayFailing) != 0 {
 					t.Errorf("afterwards: %s", d.Summary().Why)
 				}
 				if got := w.countEvents(model.ReasonGatewayFailing); got != 1 || w.countEvents("GatewayRecovered") != 1 {
@@ -122,7 +122,7 @@ func TestARestartOfFunctionsIsInspected(t *testing.T) {
 	watched(t, "", func(t *testing.T, w *world, _ *sim.Server) {
 		calls := w.callsDuring("a", func() {
 			client, _ := w.fleet.Client("a")
-			_, err := crm.Reach(client).Pods.RestartFunctions(t.Context(), w.unitIn("a").ID)
+			_, err := crm.AccessOf(client).Pods.RestartFunctions(t.Context(), w.unitIn("a").ID)
 			w.must(err)
 			w.pass(time.Minute)
 		})

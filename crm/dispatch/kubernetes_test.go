@@ -143,8 +143,8 @@ func (w *world) restoreClaim(cluster string) (object string) {
 	w.t.Helper()
 	d := cart()
 	w.kubectl(http.MethodPost, cluster, "persistentvolumeclaims", "", fmt.Sprintf(`{"metadata":{"name":%q},"spec":{"accessModes":["ReadWriteOncePod"],
-		"dataSource":{"kind":"VolumeSnapshot","name":"s"},"resources":{"requests":{"storage":"5Gi"}}}}`, plan.ClaimOf(&d)))
-	return "persistentvolumeclaims/" + plan.ClaimOf(&d)
+		"dataSource":{"kind":"VolumeSnapshot","name":"s"},"resources":{"requests":{"storage":"5Gi"}}}}`, plan.ClaimNameOf(&d)))
+	return "persistentvolumeclaims/" + plan.ClaimNameOf(&d)
 }
 
 // Fault: A claim from a snapshot is smaller than the file says, and unbound until its first pod.
@@ -191,7 +191,7 @@ func TestSlowRestoreIsWaitedFor(t *testing.T) {
 			if unit.Volume == nil {
 				return false
 			}
-			v, err := crm.Reach(client).Kubernetes.SyncUnit(t.Context(), crm.Origin{}, unitphase.Question{ID: unit.ID, Record: unit})
+			v, err := crm.AccessOf(client).Kubernetes.SyncUnit(t.Context(), crm.Origin{}, unitphase.Question{ID: unit.ID, Record: unit})
 			return err == nil && strings.Contains(v.Message, "waits for the volume that it names")
 		})
 		w.sims["a"].SetFaults(sim.Faults{})

@@ -139,7 +139,7 @@ func TestDeployOfEarlierLeaderMayArrive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// On a busy machine the first deletion may take that long.
-		w := newWorld(t, withConfig(func(c *Config) { c.UncertainPeriod = 4 * time.Second }))
+		w := newWorld(t, withConfig(func(c *Config) { c.LateDeployPeriod = 4 * time.Second }))
 		w.sims["a"].SetFaults(sim.Faults{Calls: []string{"deploy"}, Hang: true})
 		stop := w.lead(1)
 		w.put(cart("a"))
@@ -227,7 +227,7 @@ func (w *world) oneOfEach(clusters ...string) {
 func TestRepeatedDeployOfEarlierLeaderMayArrive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withConfig(func(c *Config) { c.UncertainPeriod = 4 * time.Second }))
+		w := newWorld(t, withConfig(func(c *Config) { c.LateDeployPeriod = 4 * time.Second }))
 		stop := w.lead(1)
 		w.put(cart("a"))
 		w.running()

@@ -9,19 +9,20 @@ import (
 	"github.com/oprc/oprc-pm/crm/dispatch/copies"
 )
 
-// carry compares the data grid of a unit with those of its successors.
-func (x caller) carry(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
+// compareWithSuccessors reports whether the successors of a unit, which take over its objects in other clusters, have
+// all of those objects. copied is when they were seen to receive new objects, or zero.
+func (x caller) compareWithSuccessors(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
 	c, err := x.openCopies(ctx, t)
 	if err != nil {
 		return false, time.Time{}, err
 	}
 	defer c.Close()
-	return c.Carried(ctx)
+	return c.IsComplete(ctx)
 }
 
-// carriedStill returns when a unit's successors were seen to receive its objects. It returns an error
-// unless they have all of them.
-func (x caller) carriedStill(ctx context.Context, t unitCall) (copied time.Time, err error) {
+// confirmObjectsCopied checks again that a unit's successors in other clusters have all its objects, and returns an
+// error if they do not. copied is when they were seen to receive new objects, or zero.
+func (x caller) confirmObjectsCopied(ctx context.Context, t unitCall) (copied time.Time, err error) {
 	own, err := x.dataGrid(ctx, t.from, t.record)
 	if err != nil {
 		if crm.ClassOf(err) == crm.ClassRetryable {
@@ -35,7 +36,7 @@ func (x caller) carriedStill(ctx context.Context, t unitCall) (copied time.Time,
 		return copied, err
 	}
 	defer c.Close()
-	done, copied, err := c.Carried(ctx)
+	done, copied, err := c.IsComplete(ctx)
 	switch {
 	case err != nil:
 		return copied, err
@@ -44,7 +45,7 @@ func (x caller) carriedStill(ctx context.Context, t unitCall) (copied time.Time,
 	case !copied.IsZero():
 		return copied, nil
 	}
-	return c.Next(ctx)
+	return c.AwaitNextCopy(ctx)
 }
 
 // openCopies connects to the data grids of a unit and of its successors. The caller must close them.
@@ -53,7 +54,7 @@ func (x caller) openCopies(ctx context.Context, t unitCall) (*copies.Transfer, e
 	if err != nil {
 		return nil, err
 	}
-	c := &copies.Transfer{From: own, Period: x.cfg.CopyPeriod}
+	c := &copies.Transfer{From: own, CopyPeriod: x.cfg.CopyPeriod}
 	for _, successor := range t.successors {
 		grid, err := x.dataGrid(ctx, t.from, successor)
 		if err != nil {

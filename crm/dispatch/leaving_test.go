@@ -56,7 +56,7 @@ func TestMovesCarryObjects(t *testing.T) {
 			w.answers(to, "img:1")
 		}
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 		if got := count(w.events("cart"), "ObjectsCarried"); got != 3 {
 			t.Errorf("got %d events that objects were carried, want 3: %v", got, w.events("cart"))
@@ -90,7 +90,7 @@ func TestAnotherClusterLeavesDataGridsAlone(t *testing.T) {
 		w.runsOnlyIn("b")
 		w.holds("b", 50)
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 	})
 }

@@ -12,32 +12,34 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// records reads and writes what the store has about deployments. write.go has its writes.
+// records reads and writes the stored state of deployments. The methods that write are in write.go.
 type records struct {
 	*scope
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// loaded holds the records that were last read of each deployment that runs everywhere and has units in
-	// transition. Few change between two reconciles.
+	// loaded caches the decoded unit records of each deployment that runs at all sites and has units in transition. Few
+	// records change between two reconciles, so most need no decoding.
 	loaded  map[string][]*storedUnit
 	written map[string]lastWrite
 }
 
-// rawState holds the undecoded parts of a Stored.
+// rawState holds the parts of a decision.Stored that are not decoded yet.
 type rawState struct {
 	revision []byte
 	units    []*storedUnit
 }
 
-// storedUnit is a unit's record with its encoding. record is nil until that is decoded, and then never changes.
+// storedUnit is a unit record with its encoded document. record is nil until the document is decoded, and never changes
+// afterward.
 type storedUnit struct {
 	document string
 	record   *model.UnitStatus
 }
 
-// load reads everything that is recorded about some deployments in one view, and leaves out those that don't exist.
-// more may read something else in that view, or be nil. As much as possible is decoded after the view has ended.
+// load reads everything that is recorded about the given deployments in one read transaction, and leaves out those that
+// don't exist. If more is not nil, it is called in the same transaction. As much as possible is decoded after the
+// transaction has ended.
 func (x *records) load(ctx context.Context, keys []string, more func(storage.Reader) error) ([]decision.Stored, error) {
 	all, docs, known := make([]decision.Stored, len(keys)), make([]rawState, len(keys)), x.knownUnits(keys)
 	index, err := x.view(ctx, func(reader storage.Reader) (err error) {
@@ -68,19 +70,19 @@ func (x *records) load(ctx context.Context, keys []string, more func(storage.Rea
 	return slices.DeleteFunc(all, func(s decision.Stored) bool { return s.Deployment.Key == "" }), nil
 }
 
-// readStored reads one deployment. Its key is empty if it does not exist.
+// readStored reads one deployment. If the deployment does not exist, s.Deployment.Key is empty.
 func readStored(reader storage.Reader, key string, known map[string]*storedUnit) (s decision.Stored, docs rawState, err error) {
 	if s.Format, err = storage.FormatOfContent(reader); err != nil {
 		return s, docs, err
 	}
-	if s.Restore, err = storage.RestoreToVerify(reader); err != nil {
+	if s.LastRestoreIndex, err = storage.RestoreToVerify(reader); err != nil {
 		return s, docs, err
 	}
 	document, err := reader.Get(storage.DeploymentKey(key))
 	if document == nil || err != nil {
 		return s, docs, err
 	}
-	// Decode this now: it holds the package name and the revision number.
+	// Decode the deployment now, because the following reads need its package name and revision number.
 	if s.Deployment, err = model.ParseDeployment(bytes.Clone(document)); err != nil {
 		return s, docs, fmt.Errorf("decode deployment: %w", err)
 	}
@@ -94,7 +96,7 @@ func readStored(reader storage.Reader, key string, known map[string]*storedUnit)
 	return s, docs, err
 }
 
-// knownUnits returns the entries of loaded for some deployments, by document.
+// knownUnits returns the cached unit records of the given deployments, keyed by their encoded documents.
 func (x *records) knownUnits(keys []string) map[string]*storedUnit {
 	var loaded []*storedUnit
 	x.mu.Lock()
@@ -179,7 +181,7 @@ func (x *records) loadRevisions(ctx context.Context, key string) ([]model.Revisi
 	return revisions, nil
 }
 
-// dropLoaded frees the records that were last read.
+// dropLoaded drops a deployment's cached unit records.
 func (x *records) dropLoaded(key string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

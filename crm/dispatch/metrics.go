@@ -15,9 +15,9 @@ type dispatcherMetrics struct {
 	reconciles, errors, writes, rollbacks *metrics.Counter
 }
 
-// These are no phases. Under these keys, run.phases also counts the units that the gateway does not reach, and those
-// whose volume is or was full.
-const cutOff, outOfRoom model.UnitPhase = "cut off", "out of room"
+// These constants are not real phases. They are extra keys in run.phases, which count the units that the gateway does
+// not reach, and the units whose volume is or was full.
+const gatewayFailing, volumeFullPhase model.UnitPhase = "cut off", "out of room"
 
 func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	set.GetOrCreateGauge("oprc_crm_queue_depth", d.depth)
@@ -26,11 +26,11 @@ func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	} {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_units{phase=%q}`, string(phase)), func() float64 { return d.phases(phase) })
 	}
-	for p := range queue.Priorities {
+	for p := range queue.NumPriorities {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_calls_queued{priority=%q}`, p), func() float64 { return d.queued(p) })
 	}
-	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(cutOff) })
-	set.GetOrCreateGauge("oprc_crm_full_volumes", func() float64 { return d.phases(outOfRoom) })
+	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(gatewayFailing) })
+	set.GetOrCreateGauge("oprc_crm_full_volumes", func() float64 { return d.phases(volumeFullPhase) })
 	return &dispatcherMetrics{
 		reconciles: set.GetOrCreateCounter("oprc_crm_reconciles_total"),
 		errors:     set.GetOrCreateCounter("oprc_crm_reconcile_errors_total"),

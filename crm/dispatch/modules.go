@@ -9,15 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// isSpare reports whether a complete listing shows that a unit's data grid has no object alone, nor a
-// newer version of one. If it has, the next listing waits as long as a replacement would.
-func (r *run) isSpare(ctx context.Context, c unitCall) bool {
+// isFullyReplicated reports whether a complete listing shows that other data grids have every object of a unit's data
+// grid, in at least the same version. If not, it restarts the backoff for replacing the data grid, which also delays
+// the next listing.
+func (r *run) isFullyReplicated(ctx context.Context, c unitCall) bool {
 	c.successors = c.peers
 	grids, err := r.caller.openCopies(ctx, c)
 	spare := err == nil
 	if spare {
 		defer grids.Close()
-		spare = grids.NothingAlone(ctx)
+		spare = grids.IsFullyReplicated(ctx)
 	}
 	if !spare {
 		r.mu.Lock()
@@ -27,19 +28,19 @@ func (r *run) isSpare(ctx context.Context, c unitCall) bool {
 	return spare
 }
 
-// replacementDue reports whether it is time to replace a data grid that failed. By default the wait
-// doubles from 10 s to 5 min, as that of a crashing container does. The caller holds mu.
+// replacementDue reports whether it is time to replace the pod of a data grid that failed to load its modules. By
+// default the wait doubles from 10 s to 5 min, like the backoff of a crashing container. The caller holds mu.
 func (r *run) replacementDue(t *unitCache, record model.UnitStatus, now time.Time) bool {
 	m := record.Modules
 	return m.State == model.ModulesFailed && m.DeadMethods != "" && unitphase.MayReplace(record) &&
-		t.verdictAge(m, now) >= schedule.Doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
+		t.verdictAge(m, now) >= schedule.ExponentialDelay(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
 }
 
-// patientPolls is how many SettledPollIntervals the check of modules may fail in the same way before
-// the unit runs without it.
-const patientPolls = 4
+// maxModuleCheckPolls is for how many SettledPollIntervals the verification of a unit's modules may fail in the same
+// way. After that, the unit counts as running without the verification.
+const maxModuleCheckPolls = 4
 
-// verdictAge returns for how long this run has seen m as the unit's verdict. The caller holds mu.
+// verdictAge returns how long this leader has seen m as the result of loading the unit's modules. The caller holds mu.
 func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration {
 	if t.verdict != m || t.verdictSince.IsZero() {
 		t.verdict, t.verdictSince = m, now

@@ -51,7 +51,7 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 	m.world = newWorld(t, onPlatform(new(*sim.Platform), access), func(w *world, sims map[string]*sim.Config) {
 		w.cfg.WatchedPollInterval = w.cfg.SettledPollInterval // the tests check what repeated looks do
 		m.platform = sim.NewPlatform(sim.PlatformConfig{
-			Second: 10 * time.Millisecond, Delays: sim.PlatformDelays{Compile: 100 * compileTime},
+			SecondLength: 10 * time.Millisecond, Delays: sim.PlatformDelays{Compile: 100 * compileTime},
 			Now: func() time.Time { return time.Now().Add(time.Duration(m.skipped.Load())) },
 		})
 		for _, cfg := range sims {
@@ -224,7 +224,7 @@ func TestMissingModuleHeals(t *testing.T) {
 		m.missing.Clear()
 		m.compiles("a", "0 of 1")
 		m.answersAtOnce("v1")
-		if blind := m.sims["a"].Gateway().Blind(); len(blind) > 0 {
+		if blind := m.sims["a"].Gateway().UnreachableClasses(); len(blind) > 0 {
 			m.t.Errorf("the gateway has lost %v", blind)
 		}
 	})

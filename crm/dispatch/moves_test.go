@@ -67,7 +67,7 @@ func TestPlacementSticks(t *testing.T) {
 		w.specs["z"] = model.Cluster{}
 		w.startSim("z", sim.Config{Name: "z"})
 		w.unhealthy(was...)
-		w.leader().Wake("cart")
+		w.leader().QueueReconcile("cart")
 		changed := d
 		changed.EnvTemplates = map[string]string{was[0]: "edge"}
 		w.put(changed)
@@ -345,7 +345,7 @@ func TestCircuitOpenMeansNoCalls(t *testing.T) {
 			return len(s.Units) == 2 && s.Units[0].Phase == model.UnitRunning && s.Units[1].Reason == model.ReasonWaitingForCluster
 		})
 		for range 3 {
-			w.leader().Wake("cart")
+			w.leader().QueueReconcile("cart")
 		}
 		s, _ := w.situation("cart")
 		if got := len(w.sims["b"].Calls(0)); got != 0 || s.Units[1].Attempts != 0 || s.Units[1].NextRetryAt != nil {

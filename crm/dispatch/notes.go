@@ -19,35 +19,38 @@ import (
 )
 
 const (
-	// probePatience is how long the first listing of a cluster waits for the cluster's first probe.
-	probePatience = 10 * time.Second
-	// quickFailure separates a Kubernetes that refuses a listing from one that hangs.
+	// firstProbeTimeout is how long the first listing of a cluster's notes waits for the cluster's first health probe.
+	firstProbeTimeout = 10 * time.Second
+	// quickFailure is the time within which a failed listing counts as refused by Kubernetes. A slower failure counts
+	// as a hang.
 	quickFailure = 2 * time.Second
 )
 
-// noteIndex tells a new deployment in which clusters it may have units without a record, so that
-// it need not ask all clusters. Each cluster with access to Kubernetes has a goroutine that lists
-// its notes.
+// noteIndex tells a new deployment in which clusters it may already have units without a record, so that it need not
+// ask all clusters. It is built from notes (crm.Note), the metadata that names a unit's deployment. Each cluster with
+// access to Kubernetes has a goroutine that lists the notes there.
 type noteIndex struct {
 	*scope
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// ctx is the context of the listings. It is nil before and after they may be started.
+	// ctx is the context for the listing goroutines. It is nil before followNotes is called and after its context has
+	// ended; no goroutine starts then.
 	ctx context.Context
 	// listers holds, by cluster, the channel that asks its goroutine for another listing. Closing
 	// the channel ends the goroutine after the listing that is under way.
 	listers map[string]chan struct{}
-	// listed is closed when all first listings that have begun so far have succeeded or failed.
+	// listed is closed once every cluster whose goroutine has started so far has finished its first listing,
+	// successfully or not.
 	listed chan struct{}
 	// unrecorded holds, by deployment, the units that had a note but no record when they were
 	// listed. They may be gone by now.
 	unrecorded map[string][]storage.UnitRef
-	// refusing holds the clusters whose last listing failed quickly. The fault may be over, and asking
-	// costs little, so each new deployment asks them itself.
+	// refusing holds the clusters whose last listing failed quickly. The fault may be over, and asking costs little, so
+	// each new deployment queries these clusters directly.
 	refusing map[string]bool
-	// sites holds the environments of each site of weight 0. Such a site may be stolen or stalled, so it has no
-	// goroutine: only the deployments that name it ask it, wait for it, and believe it.
+	// sites holds the environments of each site of weight 0. Such a site may be stolen or stalled, so its notes are not
+	// listed in the background. Only a deployment that names the site queries it, waits for it, and trusts its answer.
 	sites map[string][]string
 }
 
@@ -78,13 +81,13 @@ func (x *noteIndex) followNotes(ctx context.Context) {
 	})
 }
 
-// listChanged starts over with a cluster whose name leads to another Kubernetes now. The inventory
-// calls it, so a deployment that was put after the change waits for the listing.
+// listChanged restarts the listing of a cluster if its name now refers to a different Kubernetes. The inventory calls
+// it for each change of a cluster, so a deployment that is stored after the change waits for the new listing.
 func (x *noteIndex) listChanged(c inventory.Change) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	same := c.Before != nil && c.After != nil && decision.SameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
-		!inventory.IsAside(&c.After.Spec) && c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
+		!inventory.IsUntrustedSite(&c.After.Spec) && c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
 	if again := x.listers[c.Cluster]; again != nil && !same {
 		close(again)
 		delete(x.listers, c.Cluster)
@@ -93,7 +96,8 @@ func (x *noteIndex) listChanged(c inventory.Change) {
 	x.startLister(c.Cluster)
 }
 
-// listAgain lists the notes of a cluster that answers again, has another client, or runs unknown units.
+// listAgain requests another listing of a cluster's notes. It is called when the cluster answers again, gets a new
+// client, or runs unknown units.
 func (x *noteIndex) listAgain(cluster string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -104,15 +108,15 @@ func (x *noteIndex) listAgain(cluster string) {
 	}
 }
 
-// startLister starts the goroutine of a cluster that has access to Kubernetes, unless it has one.
-// The caller holds mu.
+// startLister starts the goroutine that lists a cluster's notes, if we have access to the cluster's Kubernetes and no
+// such goroutine exists. The caller holds mu.
 func (x *noteIndex) startLister(cluster string) {
 	delete(x.sites, cluster)
-	if view, _ := x.deps.Inventory.Cluster(cluster); inventory.IsAside(&view.Spec) {
+	if view, _ := x.deps.Inventory.Cluster(cluster); inventory.IsUntrustedSite(&view.Spec) {
 		x.sites[cluster] = view.Spec.Environments
 		return
 	}
-	if x.ctx == nil || x.listers[cluster] != nil || !x.capabilitiesOf(cluster).Seen() {
+	if x.ctx == nil || x.listers[cluster] != nil || !x.capabilitiesOf(cluster).HasKubernetesAccess() {
 		return
 	}
 	ctx, again, first := x.ctx, make(chan struct{}, 1), make(chan struct{})
@@ -136,7 +140,7 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 	for failures, first, wanted := 0, true, true; wanted; first = false {
 		var retry <-chan time.Time
 		var err error
-		x.turns.Read(ctx, cluster, queue.Finishes, func() {
+		x.limiter.Read(ctx, cluster, queue.PriorityInProgress, func() {
 			began := time.Now()
 			err = x.listNotes(ctx, cluster)
 			x.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)
@@ -144,17 +148,18 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 		if err == nil {
 			failures = 0
 		} else {
-			// Until the listing succeeds, new deployments may miss the units there: so it is retried soon.
-			pause := schedule.Doubled(x.cfg.BackoffMin, x.cfg.PollMax, failures)
-			if crm.Forbidden(err) {
-				pause = schedule.Doubled(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
+			// Retry soon, because new deployments may miss the cluster's units until a listing succeeds.
+			pause := schedule.ExponentialDelay(x.cfg.BackoffMin, x.cfg.PollMax, failures)
+			if crm.IsForbidden(err) {
+				pause = schedule.ExponentialDelay(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
 			} else if failures == 0 && ctx.Err() == nil {
 				x.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
 			}
 			failures, retry = failures+1, time.After(pause)
 		}
-		// The fleet replaces a client a moment after its cluster has changed, and then asks again. So if a
-		// request came during the first listing, that may have read the former Kubernetes.
+		// The fleet replaces a client shortly after its cluster has changed, and another listing is then requested. So
+		// if a request arrived during the first listing, that listing may have read the old Kubernetes, and new
+		// deployments must wait for the next one.
 		if !first || err != nil || len(again) == 0 {
 			tried()
 		}
@@ -167,7 +172,8 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 	}
 }
 
-// setRefusing records how a listing has ended, unless its goroutine was taken off the index.
+// setRefusing records whether a cluster's last listing failed quickly. It does nothing if the calling goroutine, which
+// again identifies, is no longer the cluster's lister.
 func (x *noteIndex) setRefusing(cluster string, again chan struct{}, refusing bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -180,11 +186,11 @@ func (x *noteIndex) setRefusing(cluster string, again chan struct{}, refusing bo
 	}
 }
 
-// awaitCallable waits for the first probe of a cluster, and reports whether its Kubernetes may be
-// called. If not, it takes the goroutine off the index: the first listing begins anew, and is
-// waited for, when the cluster answers.
+// awaitCallable waits for the first health probe of a cluster, and reports whether its Kubernetes may be called. If
+// not, it removes the calling goroutine from listers. When the cluster answers later, a new goroutine starts, and new
+// deployments wait for its first listing.
 func (x *noteIndex) awaitCallable(ctx context.Context, cluster string, again chan struct{}) bool {
-	for began := time.Now(); time.Since(began) < probePatience; {
+	for began := time.Now(); time.Since(began) < firstProbeTimeout; {
 		if view, _ := x.deps.Inventory.Cluster(cluster); !isUnprobed(view.Health.Reason) || !wait.For(ctx, x.cfg.PollMin) {
 			break
 		}
@@ -212,7 +218,7 @@ func (x *noteIndex) listNotes(ctx context.Context, cluster string) error {
 	if kubernetes == nil {
 		return nil // WakeCluster asks again
 	}
-	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: x.deps.Fence(cluster, x.term)}, "")
+	notes, err := kubernetes.UnitNotes(ctx, crm.Origin{Term: x.deps.Fence(cluster, x.term)}, "")
 	if err != nil || len(notes) == 0 {
 		return err
 	}
@@ -234,7 +240,7 @@ func (x *noteIndex) listNotes(ctx context.Context, cluster string) error {
 // sitesOf returns the sites of weight 0 that a deployment names. The caller holds mu.
 func (x *noteIndex) sitesOf(d *model.Deployment) (named []string) {
 	for site, environments := range x.sites {
-		if inventory.Names(d, site, environments) {
+		if inventory.RefersToCluster(d, site, environments) {
 			named = append(named, site)
 		}
 	}
@@ -259,14 +265,14 @@ func (x *noteIndex) clustersOf(d *model.Deployment) (clusters []string, listed <
 	return slices.Compact(clusters), listed
 }
 
-// clustersToAsk returns all clusters that a deployment may ask for its claim.
+// clustersToAsk returns all clusters in which a new deployment may search for an existing volume claim.
 func (x *noteIndex) clustersToAsk(d *model.Deployment) []string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.AppendSeq(x.sitesOf(d), maps.Keys(x.listers))
 }
 
-// drop takes the units of a deployment that have got a record off the index.
+// drop removes from the index those units of a deployment that now have a record.
 func (x *noteIndex) drop(key string, units []model.UnitStatus) {
 	recorded := func(ref storage.UnitRef) bool { _, exists := storage.FindUnit(units, ref); return exists }
 	x.mu.Lock()

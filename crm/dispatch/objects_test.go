@@ -23,14 +23,14 @@ func (w *world) allow() {
 	w.t.Helper()
 	s, _ := w.situation("cart")
 	in := w.leader().PlanInput(s.Deployment, *s.Package)
-	in.Have = s.Units
+	in.RecordedUnits = s.Units
 	made, err := plan.Make(in)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	made = plan.Keep(made, s.Units, w.leader().newRun(w.t.Context(), 0).capabilitiesOf)
+	made = plan.MatchRecorded(made, s.Units, w.leader().newRun(w.t.Context(), 0).capabilitiesOf)
 	d := s.Deployment
-	d.AllowLoss(made.Allowance(d.Generation))
+	d.AllowLoss(made.LossPermission(d.Generation))
 	w.put(d)
 }
 

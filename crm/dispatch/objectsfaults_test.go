@@ -35,7 +35,7 @@ func objectsOnPlatform(t *testing.T, access bool, shards string) (*world, *sim.P
 func nothingLost(t *testing.T, p *sim.Platform) {
 	t.Helper()
 	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 	}
 }
 
@@ -65,7 +65,7 @@ func TestGivenUpWithObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p *sim.Platform
 		w := newWorld(t, onPlatform(&p, true))
-		missing := sim.Faults{Images: []sim.ImageFault{{Image: "img:*", Waiting: "ImagePullBackOff"}}}
+		missing := sim.Faults{Images: []sim.ImageFault{{Image: "img:*", WaitingReason: "ImagePullBackOff"}}}
 		w.putPackage(twoRoutes("img:1"))
 		w.lead(1)
 		w.sims["b"].SetFaults(missing)
@@ -149,7 +149,7 @@ func (w *world) lookedAt() {
 	w.t.Helper()
 	looks := w.leader().metrics.reconciles.Get()
 	until(w.t, "it was looked at", func() bool {
-		w.leader().Wake("cart")
+		w.leader().QueueReconcile("cart")
 		return w.leader().metrics.reconciles.Get() > looks+1
 	})
 }
@@ -233,7 +233,7 @@ func TestAnotherNumberOfPodsIsNoNews(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, _ := objectsOnPlatform(t, true, "")
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Boot: sim.Duration(20 * time.Second)}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", BootTime: sim.Duration(20 * time.Second)}}})
 		events := w.events("cart")
 		w.scaleByHand("a", w.unitIn("a").ID, 3)
 		began := len(w.sims["a"].Calls(0))

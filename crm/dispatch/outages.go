@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/crm/status"
 )
 
-// outages holds the outages of clusters. An entry stays until the cluster has answered for calmPeriod.
+// outages tracks which clusters are unreachable. An entry stays until the cluster has answered for stablePeriod.
 type outages struct {
-	calmPeriod time.Duration
+	stablePeriod time.Duration
 
 	// mu guards the map. Its entries are replaced, and never changed.
 	mu        sync.Mutex
@@ -40,19 +40,19 @@ func (o *outages) follow(c inventory.Change) (news bool) {
 	case !is && known == nil:
 		o.byCluster[c.Cluster] = status.OutageOf(now)
 		return was || !decision.SameTime(before.Since, now.Since)
-	case !is && known.Answering.IsZero(), is && was:
+	case !is && known.AnsweringSince.IsZero(), is && was:
 		return false
 	case !is:
-		o.byCluster[c.Cluster] = &status.Outage{Since: known.Since, Cause: known.Cause, Wavers: true}
-		return !known.Wavers
+		o.byCluster[c.Cluster] = &status.Outage{Since: known.Since, Cause: known.Cause, Flapping: true}
+		return !known.Flapping
 	case isUnprobed(before.Reason), before.LastSeen.IsZero():
 		delete(o.byCluster, c.Cluster) // its first answer
 		return true
 	case known == nil:
 		known = status.OutageOf(before)
 	}
-	o.byCluster[c.Cluster] = &status.Outage{Since: known.Since, Cause: known.Cause, Answering: time.Now(), Back: now.Since, Wavers: known.Wavers}
-	return !known.Wavers
+	o.byCluster[c.Cluster] = &status.Outage{Since: known.Since, Cause: known.Cause, AnsweringSince: time.Now(), RecordedBackAt: now.Since, Flapping: known.Flapping}
+	return !known.Flapping
 }
 
 // endRecovered ends the outages of clusters that have answered for long enough. It returns these
@@ -63,10 +63,10 @@ func (o *outages) endRecovered() (clusters []string, next time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for cluster, s := range o.byCluster {
-		if s.Answering.IsZero() {
+		if s.AnsweringSince.IsZero() {
 			continue
 		}
-		left := s.Answering.Add(o.calmPeriod).Sub(now)
+		left := s.AnsweringSince.Add(o.stablePeriod).Sub(now)
 		if left > 0 {
 			next = min(next, left)
 			continue

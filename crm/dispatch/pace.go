@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/status"
 )
 
-// pacer spaces out the reconciles of deployments that run everywhere.
+// pacer limits how often a deployment that runs at all sites is reconciled.
 type pacer struct {
 	*scope
 
@@ -17,19 +17,20 @@ type pacer struct {
 	paces map[string]*pace
 }
 
-// pace says that the next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless
-// a user has edited the deployment meanwhile.
+// pace holds when a deployment may next be reconciled. The reconcile always waits until notBefore. If the leader is
+// busy, it may wait until pauseEnds, unless a user has edited the deployment meanwhile.
 type pace struct {
 	notBefore, pauseEnds time.Time
 	pause                time.Duration
 	edited               bool
 }
 
-// busyPause is the longest pause for each unit while calls wait for their turns. They then need the processors more.
+// busyPause is the maximum pause between two reconciles, per unit of the deployment, while the call queue has a
+// backlog. The calls then need the CPU more than the reconciles do.
 const busyPause = 10 * time.Millisecond
 
-// pace delays the next reconcile of a group, or of a deployment that runs everywhere. A reconcile reads all of their
-// records, so the results of many sites must share one.
+// pace delays the next reconcile of a group or deployment that runs at all sites. A reconcile reads all unit records,
+// so one reconcile must handle the results of many sites.
 func (p *pacer) pace(key string, g decision.Group, decisions []decision.Decision) {
 	units, hasSites, isSame := 0, false, true
 	for i := range decisions {
@@ -40,7 +41,7 @@ func (p *pacer) pace(key string, g decision.Group, decisions []decision.Decision
 	if !hasSites {
 		return
 	}
-	pause := p.cfg.SitesInterval
+	pause := p.cfg.MinStatusWriteInterval
 	if isSame {
 		pause = min(pause, pause*time.Duration(units)/1000)
 	}
@@ -50,14 +51,15 @@ func (p *pacer) pace(key string, g decision.Group, decisions []decision.Decision
 	p.paces[key] = k
 	now := time.Now()
 	k.notBefore = now.Add(pause)
-	if p.turns.IsBehind() {
-		// It grows slowly, because the first sites need several reconciles until they run.
+	if p.limiter.HasBacklog() {
+		// The pause grows slowly, because the first sites need several reconciles until they run.
 		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(units)))
 	}
 	k.pause, k.pauseEnds = pause, now.Add(pause)
 }
 
-// pauseLeft returns how long a reconcile must wait before it asks again. If it need not wait, it must go ahead.
+// pauseLeft returns how long to postpone the reconcile of key before calling pauseLeft again. If the result is not
+// positive, the caller must reconcile now.
 func (p *pacer) pauseLeft(key string, isChanging bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,10 +73,10 @@ func (p *pacer) pauseLeft(key string, isChanging bool) time.Duration {
 	case k.edited:
 		k.edited, k.pause = false, 0 // the change has first sites of its own
 		return 0
-	case isChanging && p.turns.HasOnlyRoutine():
+	case isChanging && p.limiter.HasOnlyRoutine():
 		return 0 // or the last units of a release would wait, while routine looks take all turns
 	}
-	return min(time.Until(k.pauseEnds), p.cfg.SitesInterval)
+	return min(time.Until(k.pauseEnds), p.cfg.MinStatusWriteInterval)
 }
 
 // addEdited queues a deployment that a user has changed. The change does not wait for busyPause, because it may

@@ -13,16 +13,17 @@ import (
 func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
 	deployment.Defaults = d.deps.defaultsOf(deployment)
 	in := d.inputWithoutClusters(deployment, pkg)
-	in.Forecast = true
+	in.PreviewOnly = true
 	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
 	return in
 }
 
-// makePlan plans an input of inputWithoutClusters. It reads only the clusters that the plan needs.
+// makePlan makes the plan for an input that inputWithoutClusters has built. It reads only the clusters that the plan
+// needs.
 func (d *Dispatcher) makePlan(in plan.Input) (plan.Plan, error) {
 	buffer := d.clusterBuffers.Get().(*[]plan.Cluster)
 	defer d.clusterBuffers.Put(buffer)
-	return plan.MakeNarrow(in,
+	return plan.MakeLazy(in,
 		func(names []string) []plan.Cluster {
 			return planClusters(d.deps.Inventory.PlanClustersNamed(names, in.Deployment.Key), in.Deployment)
 		},
@@ -40,8 +41,8 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 	}
 }
 
-// defaultsOf returns the defaults of a deployment. A new one gets those of release 1.0 only if every node that could
-// become the leader would plan it the same way.
+// defaultsOf returns the set of defaults that applies to a deployment. A new deployment gets the safe defaults of
+// release 1.0 only if every node that could become the leader would plan it the same way.
 func (deps *Deps) defaultsOf(deployment model.Deployment) model.DeploymentDefaults {
 	if !decision.IsNew(deployment) {
 		return deployment.Defaults
@@ -57,7 +58,7 @@ func (deps *Deps) allKnowDefaults() bool {
 // deployment uses this node's configured default; existing ones stay where they are.
 func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	name := d.deps.Policy.DefaultCluster
-	if name == "" || !decision.IsNew(deployment) || !plan.SaysNotWhere(deployment) {
+	if name == "" || !decision.IsNew(deployment) || !plan.HasNoPlacement(deployment) {
 		return deployment.DefaultCluster
 	}
 	if _, exists := d.deps.Inventory.Cluster(name); !exists {
@@ -66,24 +67,24 @@ func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	return name
 }
 
-// shardType returns the default shard type for a deployment's data grids. If they copy objects, the
-// objects can follow the deployment to other clusters. Existing data grids keep their type.
+// shardType returns the default shard type for a deployment's data grids. A new deployment gets the type that copies
+// objects between data grids, so that the objects can follow it to other clusters. Existing data grids keep their type.
 func shardType(d model.Deployment) string {
 	if d.ShardType != "" || !decision.IsNew(d) {
 		return d.ShardType
 	}
-	return plan.CopyingShards
+	return plan.ReplicatingShardType
 }
 
-// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining
-// cluster, the cluster appears only cordoned. Package failover decides when the deployment leaves:
-// it limits the rate of moves and stops them while the brake is on.
+// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining cluster, the cluster
+// appears only cordoned. Package failover decides when the deployment leaves: it limits the rate of moves, and stops
+// them while most clusters seem lost.
 func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
 	for _, placed := range d.PlacedOn {
 		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })
 		avoided := slices.ContainsFunc(d.AvoidedClusters, func(a model.AvoidedCluster) bool { return a.Cluster == placed.Cluster })
 		if at >= 0 && !avoided {
-			clusters[at].Draining, clusters[at].Cordoned, clusters[at].ToLeave = false, true, true
+			clusters[at].Draining, clusters[at].Cordoned, clusters[at].DrainPending = false, true, true
 		}
 	}
 	return clusters

@@ -14,22 +14,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// planner plans deployments for a run.
+// planner makes and caches the plans of deployments during one period of leadership.
 type planner struct {
 	*scope
 	dispatcher *Dispatcher
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// kept holds a deployment's plan while its units are in transition: every result triggers a reconcile, but none
-	// requires a new plan.
-	kept map[string]*keptPlan
+	// kept caches a deployment's plan while its units are in transition: every call result triggers a reconcile, but
+	// none requires a new plan.
+	kept map[string]*cachedPlan
 	// epoch counts the cluster changes that affect planning.
 	epoch uint64
 }
 
-// keptPlan is a cached plan with its inputs.
-type keptPlan struct {
+// cachedPlan is a cached plan with its inputs.
+type cachedPlan struct {
 	generation, pkg uint64
 	placed          []model.PlacedCluster
 	avoided         []model.AvoidedCluster
@@ -38,34 +38,36 @@ type keptPlan struct {
 	made            time.Time
 }
 
-// keptForLooks is how long a plan for all sites is kept although its units have settled.
-const keptForLooks = time.Minute
+// settledPlanTTL is how long the plan of a deployment that runs at all sites stays cached although no unit is in
+// transition.
+const settledPlanTTL = time.Minute
 
-// servesLooks reports whether a plan is worth keeping until the next reconcile, which comes after the given time.
-// Planning for all sites costs more than a look, and the sites' looks are spread over many reconciles. k may be nil.
-func (k *keptPlan) servesLooks(next time.Duration) bool {
-	return k != nil && k.plan.Everywhere() && next > 0 && time.Since(k.made)+next < keptForLooks
+// isWorthKeeping reports whether a plan should stay cached until the next reconcile, which is due after next. Planning
+// for all sites costs more than polling one unit, and the polls of the sites are spread over many reconciles. k may be
+// nil.
+func (k *cachedPlan) isWorthKeeping(next time.Duration) bool {
+	return k != nil && k.plan.Everywhere() && next > 0 && time.Since(k.made)+next < settledPlanTTL
 }
 
-// holds reports whether planning again would give the same plan.
-func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
+// isValidFor reports whether planning again would give the same plan.
+func (k *cachedPlan) isValidFor(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
 	return k != nil && k.epoch == epoch && k.generation == s.Deployment.Generation && k.pkg == s.Package.ResourceVersion &&
 		plan.SamePlaces(k.placed, s.Deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
 }
 
-// planDesired plans the deployment of an input.
+// planDesired plans the deployment of in, and stores the result in in.Desired.
 func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
-	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(&in.Stored.Deployment, in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
+	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolumeReason(&in.Stored.Deployment, in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
 	if err != nil {
 		return err
 	}
 	in.Desired = decision.DesiredBuilder{
-		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: makePlan,
+		Stored: in.Stored, Evictions: pending.Evictions, CannotLeave: pending.CannotLeave, Now: in.Now, MakePlan: makePlan,
 		Unprobed: p.deps.Inventory.Unprobed,
 	}.Build()
 	p.holdForModules(ctx, in)
 	if !in.Desired.Unplanned && !in.Desired.Deleting {
-		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
+		in.Units, in.ShardType = plan.AdoptLegacyUnits(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
 		in.Stored.Deployment.Defaults = in.Desired.Plan.Defaults
 	}
 	return nil
@@ -87,7 +89,7 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType || kept.plan.Defaults != s.Deployment.Defaults) {
 		kept = nil
 	}
-	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {
+	if !kept.isValidFor(s, s.Deployment.AvoidedClusters, epoch) {
 		// The inventory must include everything committed before this state, such as a cluster that
 		// the deployment names.
 		ctx, cancel := context.WithTimeout(ctx, p.cfg.StoreTimeout)
@@ -97,17 +99,17 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 		}
 	}
 	return func(avoided []model.AvoidedCluster) (plan.Plan, error) {
-		if kept.holds(s, avoided, epoch) {
+		if kept.isValidFor(s, avoided, epoch) {
 			return kept.plan, nil
 		}
 		d := s.Deployment
 		d.AvoidedClusters = avoided
 		in := p.dispatcher.inputWithoutClusters(d, *s.Package)
-		in.Have = s.Units
-		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, noVolume, inMemory
+		in.RecordedUnits = s.Units
+		in.ShardType, in.LastRevision, in.NoVolume, in.FoundInMemory = shardType, s.Revision, noVolume, inMemory
 		made, err := p.dispatcher.makePlan(in)
 		if err == nil {
-			p.keep(d.Key, &keptPlan{
+			p.keep(d.Key, &cachedPlan{
 				generation: d.Generation, pkg: s.Package.ResourceVersion,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
 			})
@@ -116,8 +118,8 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 	}, nil
 }
 
-// holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
-// data grid that works would end, and the next one would not answer.
+// holdForModules leaves a deployment unchanged if its new revision needs a WebAssembly module that no node can supply.
+// Otherwise a working data grid would be replaced by one that cannot answer calls.
 func (p *planner) holdForModules(ctx context.Context, in *decision.Input) {
 	made, before := &in.Desired.Plan, in.Stored.Revision
 	if p.deps.MissingModule == nil || len(made.Units) == 0 {
@@ -143,45 +145,45 @@ func (p *planner) holdForModules(ctx context.Context, in *decision.Input) {
 
 // matchUnits matches the plan of an input with its units, and notes if the result needs storage.ContentFormat.
 func (p *planner) matchUnits(in *decision.Input) {
-	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
-	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
+	kept := plan.MatchRecorded(in.Desired.Plan, in.Units, in.Capabilities)
+	if in.Stored.Format < storage.ContentFormat && (kept.HasRenamedUnits() || len(kept.AwaitingHandover) > 0) {
 		in.NeedsFormat = true
 	}
 	in.Desired.Plan = kept
 }
 
-// replanner returns the value of Input.PlanAgain.
+// replanner returns the function for decision.Input.PlanAgain, which plans a stored revision again.
 func (p *planner) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
 	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
 		d := in.Stored.Deployment
-		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: p.deps.Policy, ShardType: in.ShardType}, revision, update,
+		made, err := plan.MakeForRevision(plan.Input{Deployment: d, RecordedUnits: in.Units, Policy: p.deps.Policy, ShardType: in.ShardType}, revision, update,
 			func(names []string) []plan.Cluster { return p.deps.Inventory.PlanClustersNamed(names, d.Key) })
-		return plan.Keep(made, in.Units, in.Capabilities), err
+		return plan.MatchRecorded(made, in.Units, in.Capabilities), err
 	}
 }
 
-// maxKept limits the kept plans. Each takes some kilobytes, and thousands of deployments may wait for their turns. A
-// plan for a few clusters is quickly made again.
-const maxKept = 1000
+// maxCachedPlans limits the number of cached plans. Each takes some kilobytes, and thousands of deployments may be
+// waiting in the call queue. A plan for a few clusters is cheap to make again.
+const maxCachedPlans = 1000
 
-// keep stores a plan if there is room. A plan for all sites always has room, because it takes long to make.
-func (p *planner) keep(key string, k *keptPlan) {
+// keep caches a plan, unless the cache is full. A plan for all sites is always cached, because it takes long to make.
+func (p *planner) keep(key string, k *cachedPlan) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.kept, key)
-	if len(p.kept) < maxKept || k.plan.Everywhere() {
+	if len(p.kept) < maxCachedPlans || k.plan.Everywhere() {
 		p.kept[key] = k
 	}
 }
 
-// keptFor returns the kept plan of a deployment or nil, and the current epoch.
-func (p *planner) keptFor(key string) (*keptPlan, uint64) {
+// keptFor returns the cached plan of a deployment or nil, and the current epoch.
+func (p *planner) keptFor(key string) (*cachedPlan, uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.kept[key], p.epoch
 }
 
-// outdateAll has all deployments planned again, because a cluster has changed.
+// outdateAll invalidates all cached plans, because a cluster has changed.
 func (p *planner) outdateAll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

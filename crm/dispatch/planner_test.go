@@ -12,12 +12,12 @@ import (
 func TestKeptPlansAreLimited(t *testing.T) {
 	t.Parallel()
 	p := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1).planner
-	for i := range 2 * maxKept {
-		p.keep(fmt.Sprint(i), &keptPlan{})
+	for i := range 2 * maxCachedPlans {
+		p.keep(fmt.Sprint(i), &cachedPlan{})
 	}
-	p.keep("0", &keptPlan{generation: 2})
-	p.keep("till", &keptPlan{plan: plan.Plan{Selection: "all"}})
-	if got, want := len(p.kept), maxKept+1; got != want {
+	p.keep("0", &cachedPlan{generation: 2})
+	p.keep("till", &cachedPlan{plan: plan.Plan{SiteSelection: "all"}})
+	if got, want := len(p.kept), maxCachedPlans+1; got != want {
 		t.Errorf("got %d kept plans, want %d", got, want)
 	}
 	if renewed := p.kept["0"]; renewed == nil || renewed.generation != 2 || p.kept["till"] == nil {

@@ -18,9 +18,9 @@ import (
 // is set, their Kubernetes is reachable.
 func onPlatform(p **sim.Platform, access bool) option {
 	return func(w *world, sims map[string]*sim.Config) {
-		*p = sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})
+		*p = sim.NewPlatform(sim.PlatformConfig{SecondLength: 10 * time.Millisecond})
 		w.protocol, w.crm.SecretsDir = model.ProtocolGRPC, w.t.TempDir()
-		w.cfg.GridEnd = 350 * time.Millisecond
+		w.cfg.GridShutdownTime = 350 * time.Millisecond
 		// Pods take several of those seconds for each step, so more frequent polls would see nothing new.
 		w.cfg.PollMin, w.cfg.PollMax, w.cfg.SettledPollInterval = 15*time.Millisecond, 30*time.Millisecond, 300*time.Millisecond
 		for name, cfg := range sims {
@@ -88,7 +88,7 @@ func TestImageChangesInPlace(t *testing.T) {
 			}
 		}
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 		if ids, err := w.sims["a"].Gateway().List(cartClass); err != nil || len(ids) != 100 {
 			t.Errorf("got %d objects (%v), want 100", len(ids), err)
@@ -163,7 +163,7 @@ func TestImageThatDoesNotExist(t *testing.T) {
 		w.put(cart("a"))
 		w.running()
 		w.fill("a", 20)
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", WaitingReason: "ImagePullBackOff"}}})
 		w.putPackage(twoRoutes("img:missing"))
 		until(t, "the unit says why it does not get on", func() bool {
 			return strings.Contains(w.unitIn("a").Message, "img:missing") && w.unitIn("a").Phase == model.UnitDeploying
@@ -179,7 +179,7 @@ func TestImageThatDoesNotExist(t *testing.T) {
 		w.answers("a", "img:2")
 		w.running()
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 	})
 }
@@ -203,7 +203,7 @@ func TestRollbackInPlace(t *testing.T) {
 		w.put(d)
 		w.running()
 		for _, v := range w.sims {
-			v.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
+			v.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", WaitingReason: "ImagePullBackOff"}}})
 		}
 		w.putPackage(twoRoutes("img:missing"))
 		until(t, "the old content is back", func() bool {
@@ -217,7 +217,7 @@ func TestRollbackInPlace(t *testing.T) {
 			t.Errorf("got unit %s, want still %s", got.ID, before)
 		}
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 		}
 	})
 }

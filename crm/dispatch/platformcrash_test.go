@@ -60,7 +60,7 @@ func crashOnPlatform(t *testing.T, change func(*world), step int) (blown bool) {
 			len(s.Units) == len(d.Status.SelectedEnvs) && s.Revision != nil && s.Revision.Revision == d.Revision && w.follows(s)
 	})
 	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.EndedGrids())
 	}
 	w.holds(w.deployment().PlacedOn[0].Cluster, 20)
 	return f.blown.Load()

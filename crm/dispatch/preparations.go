@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 )
 
-// preparations measures for how long clusters have been prepared for their changes.
+// preparations measures how long each cluster has been preparing for its change. A preparation consists of module
+// downloads, backups and a pre-check.
 type preparations struct {
 	*scope
 
@@ -21,7 +22,7 @@ type preparation struct {
 	began    time.Time
 }
 
-// ages returns those times for a deployment, by cluster.
+// ages returns how long each cluster has been preparing for a deployment's change.
 func (x *preparations) ages(key string) map[string]time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -32,12 +33,13 @@ func (x *preparations) ages(key string) map[string]time.Duration {
 	return ages
 }
 
-// note starts the clocks that a decision asks for, and drops all others.
+// note records the start time for each cluster that a decision begins to prepare, and forgets the clusters that are no
+// longer being prepared.
 func (x *preparations) note(key string, d *decision.Decision) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	kept, now := make(map[string]preparation, len(d.Prepares)), x.clock()
-	for _, cluster := range d.Prepares {
+	kept, now := make(map[string]preparation, len(d.PreparingClusters)), x.clock()
+	for _, cluster := range d.PreparingClusters {
 		if kept[cluster] = x.byKey[key][cluster]; kept[cluster].revision != d.Observed.Revision {
 			kept[cluster] = preparation{d.Observed.Revision, now}
 		}

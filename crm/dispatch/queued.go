@@ -11,26 +11,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file queues the calls for units, and measures how long they wait for their turns. No deadline counts that time.
+// This file queues the calls for units, and measures how long they wait in the call queue. That time does not count
+// against any deadline.
 
-// queuedAfter is how long a change must wait to begin before the status says so. Each new status is a write.
+// queuedAfter is how long a change must wait in the call queue before the deployment's status reports it as queued.
+// Shorter waits are not reported, because each new status is a write to the store.
 const queuedAfter = 3 * time.Second
 
-// clusterChange is the state of a deployment's change in one cluster. It exists until the units there only need
-// routine looks, so it outlasts a unit that is replaced. It is guarded by run.mu, and its times are those of run.clock.
+// clusterChange is the state of a deployment's change in one cluster. It exists until the units there need only routine
+// polls, so it outlives a unit that is replaced. It is guarded by run.mu, and its times come from run.clock.
 type clusterChange struct {
-	// order is that of its tickets. begun means that one of its calls has had a turn.
+	// order is the queue.Ticket.Order of the change's calls. begun means that one of those calls has started.
 	order uint64
 	begun bool
-	// waiting counts its calls that wait for a turn, and since is when the first of them began to.
+	// waiting counts the change's calls that are in the call queue. since is the start of the waiting time that waited
+	// does not include yet.
 	waiting int
 	since   time.Time
-	// waited adds up the earlier waits. beforeProgress is the result of delay at the rollout's last progress, and
-	// beforePhase that when a unit in the cluster last entered a phase.
+	// waited is the total queue time before since. beforeProgress is the total queue time at the rollout's last
+	// progress. beforePhase is the total queue time when a unit in the cluster last entered a phase.
 	waited, beforeProgress, beforePhase time.Duration
 }
 
-// delay returns how long the change has waited for turns.
+// delay returns the total time for which the change has had a call waiting in the call queue.
 func (c *clusterChange) delay(now time.Time) time.Duration {
 	if c.waiting == 0 {
 		return c.waited
@@ -38,25 +41,26 @@ func (c *clusterChange) delay(now time.Time) time.Duration {
 	return c.waited + now.Sub(c.since)
 }
 
-// count adds n to the calls that wait. c may be nil.
+// count adds n to the number of the change's queued calls. c may be nil.
 func (c *clusterChange) count(n int, now time.Time) {
 	if c != nil {
 		c.waited, c.since, c.waiting = c.delay(now), now, c.waiting+n
 	}
 }
 
-// delays returns the delays of a deployment's changes, by cluster, and updates longestDelay. The caller holds mu.
+// delays returns how long a deployment's changes have waited in the call queue, by cluster, and updates maxQueueDelay.
+// The caller holds mu.
 func (k *deploymentCache) delays(now time.Time) map[string]status.Delay {
 	delays := make(map[string]status.Delay, len(k.changes))
 	for cluster, c := range k.changes {
 		total := c.delay(now)
-		k.longestDelay = max(k.longestDelay, total-c.beforeProgress)
+		k.maxQueueDelay = max(k.maxQueueDelay, total-c.beforeProgress)
 		delays[cluster] = status.Delay{InPhase: total - c.beforePhase, SinceProgress: total - c.beforeProgress, Queued: !c.begun && c.waiting > 0 && total >= queuedAfter}
 	}
 	return delays
 }
 
-// isChanging reports whether one of some deployments has a change under way in some cluster.
+// isChanging reports whether any of the given deployments has a change under way in any cluster.
 func (r *run) isChanging(keys []string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,25 +74,27 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 		if k.changes == nil {
 			k.changes = map[string]*clusterChange{}
 		}
-		c = &clusterChange{order: r.turns.NextOrder(), beforeProgress: -k.longestDelay}
+		c = &clusterChange{order: r.limiter.NextOrder(), beforeProgress: -k.maxQueueDelay}
 		k.changes[record.Cluster] = c
 	}
-	// An earlier leader may have begun it.
+	// An earlier leader may already have begun the change.
 	c.begun = c.begun || record.Phase == model.UnitDeploying && record.Runs == ""
 	return c
 }
 
-// timedWithin is how long the deletion of a leaving unit may wait for its turn, once its time has come.
-const timedWithin = time.Second
+// maxDeletionQueueTime is how long a delete call that was timed to follow a copy of the unit's objects may wait in the
+// call queue. After a longer wait, the call is dropped and the objects are compared again.
+const maxDeletionQueueTime = time.Second
 
-// queuedCall is the call of a unit that waits for its turn.
+// queuedCall is a unit's call while it waits in the call queue.
 type queuedCall struct {
 	queue.Ticket
 	purpose callPurpose
 	change  *clusterChange
 }
 
-// callPurpose holds what a call was made for. A call may wait for minutes, and is made anew if this changes meanwhile.
+// callPurpose holds the state that a queued call was built from. A call may wait for minutes, and is rebuilt if this
+// state changes meanwhile.
 type callPurpose struct {
 	call, content   string
 	generation      uint64
@@ -96,9 +102,9 @@ type callPurpose struct {
 	wanted, allowed bool
 }
 
-// enqueue queues a call for its turn. The caller holds mu.
+// enqueue puts a unit's call into the call queue. The caller holds mu.
 func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
-	q.Lane, q.Key, c.cache.queued = queue.LaneKey{Cluster: c.record.Cluster}, c.key, q
+	q.Limit, q.Key, c.cache.queued = queue.LimitKey{Cluster: c.record.Cluster}, c.key, q
 	if q.change != nil {
 		q.Order = q.change.order
 	}
@@ -110,7 +116,7 @@ func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
 		if q.change != nil {
 			q.change.begun = true
 		}
-		isTooLate := c.cache.schedule.IsAboutToEnd() && time.Since(queuedAt) > timedWithin
+		isTooLate := c.cache.schedule.AwaitsScheduledDeletion() && time.Since(queuedAt) > maxDeletionQueueTime
 		r.mu.Unlock()
 		if isTooLate {
 			r.release(*c, schedule.DeletionMissed{})
@@ -118,14 +124,14 @@ func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
 		}
 		r.perform(ctx, *c)
 	}
-	r.turns.Submit(&q.Ticket)
+	r.limiter.Submit(&q.Ticket)
 }
 
 // withdraw cancels the queued call of a unit, unless it has started. The caller holds mu.
 func (r *run) withdraw(t *unitCache) {
-	if t.queued != nil && r.turns.Withdraw(&t.queued.Ticket) {
+	if t.queued != nil && r.limiter.Withdraw(&t.queued.Ticket) {
 		r.dequeued(t)
-		r.advance(t, schedule.Withdrawn{})
+		r.advance(t, schedule.CallWithdrawn{})
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 
 // holdTurns keeps the leader from beginning calls, as other work would, until resume is called.
 func (w *world) holdTurns() (resume func()) {
-	s := w.leader().running().turns
-	s.AddFree(-w.cfg.Turns)
-	return func() { s.AddFree(w.cfg.Turns) }
+	s := w.leader().running().limiter
+	s.AddFreeSlots(-w.cfg.CallSlots)
+	return func() { s.AddFreeSlots(w.cfg.CallSlots) }
 }
 
 // Fault: A release waits in the leader's queue for longer than its deadline.
@@ -73,16 +73,16 @@ func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
 		w.put(cart("a"))
 		w.running()
 		before, resume := fmt.Sprint(w.unitsIn("a")), w.holdTurns()
-		queued := func(image string) [queue.Priorities]int {
+		queued := func(image string) [queue.NumPriorities]int {
 			w.putPackage(shop(image))
 			w.pass(time.Minute)
-			s := w.leader().running().turns
-			return [queue.Priorities]int{queue.Mends: s.Count(queue.Mends), queue.Begins: s.Count(queue.Begins)}
+			s := w.leader().running().limiter
+			return [queue.NumPriorities]int{queue.PriorityRepair: s.Count(queue.PriorityRepair), queue.PriorityNew: s.Count(queue.PriorityNew)}
 		}
-		if got := queued("img:2"); got != [queue.Priorities]int{queue.Begins: 1} {
+		if got := queued("img:2"); got != [queue.NumPriorities]int{queue.PriorityNew: 1} {
 			t.Errorf("the release: got queued calls %v", got)
 		}
-		if got := queued("img:1"); got != [queue.Priorities]int{queue.Mends: 1} {
+		if got := queued("img:1"); got != [queue.NumPriorities]int{queue.PriorityRepair: 1} {
 			t.Errorf("the return: got queued calls %v", got)
 		}
 		resume()
@@ -185,7 +185,7 @@ func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
 		if got := pauses(1); got != time.Second {
 			t.Errorf("got a pause of %v without a queue, want 1s", got)
 		}
-	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.MinStatusWriteInterval = time.Second }))
 }
 
 // Fault: A release to 1,000 sites fills the leader's queue, and a user changes the deployment or its package.
@@ -205,9 +205,9 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 			change func()
 			wanted bool
 		}{
-			{"other news", func() { w.leader().Wake(d.Key) }, false},
+			{"other news", func() { w.leader().QueueReconcile(d.Key) }, false},
 			{"the deployment", func() { d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback}; w.put(d) }, true},
-			{"other news after a change", func() { w.leader().Wake(d.Key) }, false},
+			{"other news after a change", func() { w.leader().QueueReconcile(d.Key) }, false},
 			{"the package", func() { w.putPackage(shop("img:2")) }, true},
 		} {
 			w.pass(20 * time.Second)
@@ -221,7 +221,7 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 				t.Errorf("%s: got a reconcile within a second: %v, want %v", c.name, got, c.wanted)
 			}
 		}
-	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.MinStatusWriteInterval = time.Second }))
 }
 
 // Fault: The last calls of a release to 1,000 sites wait only for their own cluster, and many routine looks wait.
@@ -235,10 +235,10 @@ func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
 		hung := make(chan struct{})
 		defer close(hung)
 		for range 100 { // most of them are parked, once their cluster hangs
-			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: "a"}, Priority: queue.Finishes, Call: func() { <-hung }})
+			r.limiter.Submit(&queue.Ticket{Limit: queue.LimitKey{Cluster: "a"}, Priority: queue.PriorityInProgress, Call: func() { <-hung }})
 		}
 		for i := range 1000 {
-			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: fmt.Sprint(i)}, Priority: queue.Routine, Call: func() { <-hung }})
+			r.limiter.Submit(&queue.Ticket{Limit: queue.LimitKey{Cluster: fmt.Sprint(i)}, Priority: queue.PriorityRoutine, Call: func() { <-hung }})
 		}
 		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		for range 10 {
@@ -254,5 +254,5 @@ func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
 		if releasing, resting := r.pacer.pauseLeft("releasing", true), r.pacer.pauseLeft("resting", false); releasing > 0 || resting <= 0 {
 			t.Errorf("got waits of %v with a release and %v without, want only the second", releasing, resting)
 		}
-	}, withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+	}, withTurns(1), withConfig(func(c *Config) { c.MinStatusWriteInterval = time.Second }))
 }

@@ -43,7 +43,7 @@ func TestLostClusterIsTold(t *testing.T) {
 		if got := w.written(); got != written {
 			t.Errorf("applied index: got %d, want still %d", got, written)
 		}
-		w.leader().Wake("cart")
+		w.leader().QueueReconcile("cart")
 		expect("a day later", model.ConditionFalse, lost)
 		back := now()
 		w.healthy("b")
@@ -67,7 +67,7 @@ func TestLostClusterIsTold(t *testing.T) {
 		w.gate.set("b", false)
 		commands := w.written()
 		w.healthy("b")
-		w.pass(w.cfg.CalmPeriod - time.Second)
+		w.pass(w.cfg.StablePeriod - time.Second)
 		expect("before b has been back for long", model.ConditionFalse, wavers)
 		w.pass(2 * time.Second)
 		expect("when it has", model.ConditionTrue, all)

@@ -41,13 +41,13 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil {
 		return 0, err
 	}
-	if writes := g.Preliminaries(); len(writes) > 0 {
+	if writes := g.PreliminaryWrites(); len(writes) > 0 {
 		for i := 0; err == nil && i < len(writes); i++ {
 			err = r.records.record(ctx, writes[i])
 		}
 		return atOnce, err
 	}
-	if waits, err := r.judgeReplaced(ctx, g); waits || err != nil {
+	if waits, err := r.evaluateReplaced(ctx, g); waits || err != nil {
 		return 0, err
 	}
 	decisions := g.Decide()
@@ -58,7 +58,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	return r.carryOut(ctx, key, g, decisions, pending)
 }
 
-// atOnce is a wait so short that the next reconcile follows this one.
+// atOnce is a requeue delay so short that the next reconcile follows immediately. A delay of 0 would mean no requeue.
 const atOnce = time.Millisecond
 
 // readWithFormat is readInputs. It also raises the format of the state, if a member needs that.
@@ -70,9 +70,9 @@ func (r *run) readWithFormat(ctx context.Context, members []decision.Stored, pen
 	return g, r.records.raiseFormat(ctx)
 }
 
-// carryOut starts the work that recorded decisions ask for.
+// carryOut starts the calls, backups and rollbacks that the decisions ask for. The decisions must already be recorded.
 func (r *run) carryOut(ctx context.Context, key string, g decision.Group, decisions []decision.Decision, pending []decision.Pending) (again time.Duration, _ error) {
-	if decisions[0].Forget {
+	if decisions[0].RemoveDeployment {
 		r.forget(key)
 		r.deps.Logger.Info("deployment removed", "deployment", key, "request_id", g[0].Stored.Deployment.MadeBy().ID)
 		return 0, nil
@@ -83,9 +83,9 @@ func (r *run) carryOut(ctx context.Context, key string, g decision.Group, decisi
 		r.recorded(member, d)
 		r.settle(member, pending[i], d.Desired)
 		r.backups.start(ctx, member, &d)
-		r.rescues.start(ctx, member, d.Units)
+		r.fullVolumeBackups.start(ctx, member, d.Units)
 	}
-	if !slices.ContainsFunc(decisions, func(d decision.Decision) bool { return d.ReturnTo == nil }) {
+	if !slices.ContainsFunc(decisions, func(d decision.Decision) bool { return d.RollbackTo == nil }) {
 		return 0, r.records.returnTo(ctx, g, decisions) // the change itself triggers another reconcile
 	}
 	for i := range decisions {
@@ -98,22 +98,22 @@ func (r *run) carryOut(ctx context.Context, key string, g decision.Group, decisi
 func (r *run) startWork(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
 	key := in.Stored.Deployment.Key
 	in.Desired = d.Desired
-	again = decision.Sooner(d.Again, r.dispatch(ctx, &in, &d))
+	again = decision.Sooner(d.RequeueAfter, r.dispatch(ctx, &in, &d))
 	again = decision.Sooner(again, r.checks.start(ctx, &in.Stored.Deployment, &d))
-	again = decision.Sooner(again, r.exams.examine(ctx, &in.Stored.Deployment, &d))
+	again = decision.Sooner(again, r.preChecks.startPreChecks(ctx, &in.Stored.Deployment, &d))
 	again = decision.Sooner(again, r.spotChecks.spotCheck(ctx, &in.Stored.Deployment, &d))
-	r.fetches.start(ctx, key, d.Fetches)
+	r.fetches.start(ctx, key, d.ModuleFetches)
 	r.preparations.note(key, &d)
 	again = decision.Sooner(again, r.replications.start(ctx, in, d))
-	if d.RecordsReturn(in) {
+	if d.BeginsRollback(in) {
 		r.queue.Add(key) // the rollback itself is the next step
 	}
 	return decision.Sooner(again, r.noteWants(key, in.Desired, d))
 }
 
-// backoff returns the delay before a failed read or write is retried. Whatever the reason for a
-// rejection, the deployment is also planned again, because the plan's inputs are out of date.
-// Adding or removing a cluster may unblock it.
+// backoff counts a failed read or write of the store, and returns the delay before the retry. It also drops the cached
+// plan, because a rejected write means that the plan's inputs are out of date. The deployment is retried earlier if a
+// cluster is added or removed, which may unblock it.
 func (r *run) backoff(key string) (delay time.Duration, failures int) {
 	deployments := r.deploymentsOf(key)
 	r.mu.Lock()

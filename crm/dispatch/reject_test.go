@@ -91,7 +91,7 @@ func TestRejectionDropsThePlan(t *testing.T) {
 		w.put(cartOf("img:slow", "a", "b"))
 		w.pass(time.Minute)
 		r := w.leader().running()
-		plan := func() *keptPlan {
+		plan := func() *cachedPlan {
 			kept, _ := r.planner.keptFor("cart")
 			return kept
 		}
@@ -99,7 +99,7 @@ func TestRejectionDropsThePlan(t *testing.T) {
 			t.Fatal("the plan is not kept while units are on their way")
 		}
 		kept := plan()
-		if _, err := w.sims["a"].Lose(w.onlyUnitIn("a")); err != nil {
+		if _, err := w.sims["a"].LoseUnit(w.onlyUnitIn("a")); err != nil {
 			t.Fatal(err)
 		}
 		store.reject("a")

@@ -9,40 +9,44 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A revision that waits for windows may become good when the next release replaces it. Its check may have passed
-// days ago, so the release waits until that has been repeated.
+// A revision that has passed in some clusters, and waits only for the windows of others, is called proven. It may
+// become a good revision when the next release replaces it. Its check may have passed days ago, so the release waits
+// until the check has been repeated.
 
-// lastCheck is that repetition. It is guarded by checks.mu.
+// lastCheck is the state of the final check of a proven revision that a release is about to replace. It is guarded by
+// checks.mu.
 type lastCheck struct {
 	revision uint64
-	// pending counts the clusters that have yet to answer. One that no call reaches says nothing about the revision.
+	// pending counts the check calls that have not finished yet. A call that does not reach its method counts neither
+	// for nor against the revision.
 	pending int
 	failure *model.Rejection
 }
 
-// judgeReplaced makes a proven revision good or rejected, if a release is about to replace it. waits means that the
-// reconcile must end here, and that another one will follow.
-func (r *run) judgeReplaced(ctx context.Context, g decision.Group) (waits bool, _ error) {
-	oldest, result := g.Oldest(), r.checks.checkReplaced(ctx, g)
+// evaluateReplaced records a proven revision as good or as rejected, according to its final check, if a release is
+// about to replace it. waits means that the reconcile must end here, and that another one will follow.
+func (r *run) evaluateReplaced(ctx context.Context, g decision.Group) (waits bool, _ error) {
+	oldest, result := g.OldestMember(), r.checks.checkReplaced(ctx, g)
 	if result.pending > 0 {
 		return true, nil
 	}
 	if result.revision == 0 || result.failure != nil && !oldest.History.MayReject(oldest.Stored.Revision) {
 		return false, nil
 	}
-	if err := r.records.record(ctx, g.Judge(result.failure)); err != nil {
+	if err := r.records.record(ctx, g.AcceptOrRejectRevision(result.failure)); err != nil {
 		return false, err
 	}
 	r.queue.Add(oldest.Stored.Deployment.Key)
 	return true, nil
 }
 
-// checkReplaced starts the last check if it is due, and returns its state. That is zero if no proven revision is replaced.
+// checkReplaced starts the final check of a proven revision if that check is due, and returns its state. It returns the
+// zero value if no proven revision is being replaced.
 func (x *checks) checkReplaced(ctx context.Context, g decision.Group) lastCheck {
-	d, isDue := &g.Oldest().Stored.Deployment, g.ReplacesProven()
+	d, isDue := &g.OldestMember().Stored.Deployment, g.ReplacesProvenRevision()
 	var calls []decision.CheckCall
 	if isDue {
-		calls = g.LastCalls()
+		calls = g.FinalCheckCalls()
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -60,10 +64,11 @@ func (x *checks) checkReplaced(ctx context.Context, g decision.Group) lastCheck 
 	return *x.last[d.Key]
 }
 
-// checkToTheEnd repeats a call for as long as it fails, but no more often than a wave would.
+// checkToTheEnd calls a check until it succeeds, cannot reach the method, or has failed model.CheckFailures times, as a
+// rollout wave would. It adds the outcome to result.
 func (x *checks) checkToTheEnd(ctx context.Context, call decision.CheckCall, result *lastCheck) {
 	state := &unitCheck{began: call.Unit.LastTransitionTime}
-	for !state.Okay && state.Unreached == "" && state.Failures < model.CheckFailures && wait.For(ctx, time.Until(state.due)) {
+	for !state.Okay && state.UnreachedReason == "" && state.Failures < model.CheckFailures && wait.For(ctx, time.Until(state.due)) {
 		x.check(ctx, call.Check, call.Unit, state)
 	}
 	x.mu.Lock()

@@ -14,44 +14,45 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Data grids in different clusters copy objects only if the clusters' routers are linked, and no CRM
-// reports whether they are. So the leader compares what the data grids hold (copies.Look). The
-// verdict is the condition Replicated. It changes no plan.
+// Data grids in different clusters copy objects only if the clusters' routers are linked, and no CRM reports whether
+// they are. So the leader compares the objects that the data grids hold (copies.Comparison). The result, called the
+// verdict, is reported as the condition Replicated. It does not affect any plan.
 
 const (
-	// A deployment without a proof is looked at every lookPeriods copy periods (a minute), and less often
-	// as time passes. After a proof it is looked at every provenLookPeriods (an hour).
-	lookPeriods, provenLookPeriods = 12, 720
-	// maxLooking is how many deployments may be looked at at once.
-	maxLooking = 16
+	// Until copying is proven, a deployment's data grids are compared every comparisonPeriods copy periods (a minute),
+	// and less often as time passes. Afterward they are compared every provenComparisonPeriods (an hour).
+	comparisonPeriods, provenComparisonPeriods = 12, 720
+	// maxReplicationComparisons is how many deployments may have their data grids compared at the same time.
+	maxReplicationComparisons = 16
 )
 
-// replications finds the verdicts.
+// replications finds out, for each deployment, whether its data grids copy objects to each other.
 type replications struct {
 	*scope
-	// looking has one slot for each look.
-	looking chan struct{}
+	// comparisonSlots is a semaphore that limits the comparisons in progress.
+	comparisonSlots chan struct{}
 
 	mu sync.Mutex
 	// byKey has only the deployments whose data grids should copy objects to each other.
 	byKey map[string]*replication
 }
 
-// replication is the in-memory state of a deployment's verdict.
+// replication is the in-memory state of the comparisons of one deployment's data grids.
 type replication struct {
-	// found is the verdict of this run, or "" if it has none. missing names an example if that is False.
+	// found is the status of the condition Replicated that this leader has determined, or "" if it has none yet. If
+	// found is False, missing names a data grid that lacks objects.
 	found   model.ConditionStatus
 	missing string
-	// suspected means that the last look missed an object.
+	// suspected means that the last comparison found an object that was not copied.
 	suspected bool
-	// notBefore delays the first look at a new deployment.
+	// notBefore delays the first comparison for a new deployment.
 	notBefore time.Time
 	// grids holds the process of each unit's data grid, and whether it could be called.
 	grids map[storage.UnitRef]gridState
-	// samples holds what the last look saw.
+	// samples holds the objects that the last comparison saw in each data grid.
 	samples map[storage.UnitRef]copies.GridSample
-	// busy means that a look is queued or under way. The next one begins at due. since is the last
-	// change of the verdict or of a data grid.
+	// busy means that a comparison is queued or running. The next one begins at due. since is when the verdict or a
+	// data grid last changed.
 	busy       bool
 	due, since time.Time
 }
@@ -61,21 +62,20 @@ type gridState struct {
 	callable bool
 }
 
-// start starts a look at a deployment's data grids if one is due, and returns the time until
-// the next one.
+// start starts a comparison of a deployment's data grids if one is due, and returns the time until the next one.
 func (x *replications) start(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
 	key, now := in.Stored.Deployment.Key, time.Now()
 	if x.cfg.CopyPeriod == 0 || !in.Desired.ExpectsCopies() {
 		x.forget(key)
 		return 0
 	}
-	look := copies.Look{Period: x.cfg.CopyPeriod, Verdict: (&model.Deployment{DeploymentObserved: d.Observed}).Replicated().Status}
+	look := copies.Comparison{CopyPeriod: x.cfg.CopyPeriod, RecordedStatus: (&model.Deployment{DeploymentObserved: d.Observed}).Replicated().Status}
 	if check := in.Stored.Deployment.Check(); check != nil {
-		look.Ignored = check.Object
+		look.IgnoredObject = check.Object
 	}
 	grids := map[storage.UnitRef]gridState{}
 	for _, unit := range d.Units {
-		callable := unit.GridPod != "" && in.Desired.InMemory(unit, in.Capabilities(unit.Cluster)) && in.Capabilities(unit.Cluster).Seen() && in.Outage(unit.Cluster) == nil
+		callable := unit.GridPod != "" && in.Desired.InMemory(unit, in.Capabilities(unit.Cluster)) && in.Capabilities(unit.Cluster).HasKubernetesAccess() && in.Outage(unit.Cluster) == nil
 		grids[storage.RefOf(unit)] = gridState{unit.GridPod, callable}
 		if callable {
 			look.Units = append(look.Units, unit)
@@ -84,15 +84,15 @@ func (x *replications) start(ctx context.Context, in decision.Input, d decision.
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.byKey[key] == nil {
-		// A new leader must not look at all deployments at once.
-		x.byKey[key] = &replication{since: now, due: now.Add(wait.Jitter(x.lookInterval(look.Verdict, 0)/2, 1))}
+		// Spread the first comparisons over time, so that a new leader does not compare all deployments at once.
+		x.byKey[key] = &replication{since: now, due: now.Add(wait.Jitter(x.comparisonInterval(look.RecordedStatus, 0)/2, 1))}
 	}
 	state := x.byKey[key]
 	if state.busy {
 		return 0 // its end queues the deployment
 	}
 	if decision.IsNew(in.Stored.Deployment) { // its data grids have nothing to compare yet
-		state.notBefore = now.Add(wait.Jitter(x.lookInterval("", 0)*2/3, 0.5))
+		state.notBefore = now.Add(wait.Jitter(x.comparisonInterval("", 0)*2/3, 0.5))
 	}
 	state.follow(grids, now)
 	if state.due.Before(state.notBefore) && in.Stored.Deployment.Generation == 1 {
@@ -104,24 +104,24 @@ func (x *replications) start(ctx context.Context, in decision.Input, d decision.
 	if now.Before(state.due) {
 		return state.due.Sub(now)
 	}
-	state.busy, look.Before = true, state.samples
+	state.busy, look.PreviousSamples = true, state.samples
 	x.wg.Go(func() {
 		select {
-		case x.looking <- struct{}{}:
+		case x.comparisonSlots <- struct{}{}:
 		case <-ctx.Done():
 			return
 		}
 		seen := look.Run(ctx, func(unit model.UnitStatus) (crm.DataGrid, error) {
 			return x.dataGrid(ctx, crm.Origin{Deployment: key}, unit)
 		})
-		<-x.looking
-		x.learnCopies(state, look.Verdict, seen)
+		<-x.comparisonSlots
+		x.learnCopies(state, look.RecordedStatus, seen)
 		x.queue.Add(key)
 	})
 	return 0
 }
 
-// follow makes a look due if a data grid has started, or can be called again.
+// follow makes a comparison due at once if a data grid has started, or can be called again.
 func (s *replication) follow(grids map[storage.UnitRef]gridState, now time.Time) {
 	samples := map[storage.UnitRef]copies.GridSample{}
 	for ref, grid := range grids {
@@ -139,8 +139,9 @@ func (s *replication) follow(grids map[storage.UnitRef]gridState, now time.Time)
 	s.grids, s.samples = grids, samples
 }
 
-// learnCopies takes in the result of a look. before was the verdict when it began.
-func (x *replications) learnCopies(s *replication, before model.ConditionStatus, seen copies.Finding) {
+// learnCopies updates s with the result of a comparison, and schedules the next one. before is the verdict from when
+// the comparison began.
+func (x *replications) learnCopies(s *replication, before model.ConditionStatus, seen copies.ComparisonResult) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch {
@@ -149,17 +150,17 @@ func (x *replications) learnCopies(s *replication, before model.ConditionStatus,
 	case seen.Missing != "":
 	case seen.Copied:
 		s.found = model.ConditionTrue
-	case seen.Alike && before == model.ConditionFalse && len(s.samples) == 0:
+	case seen.SameObjects && before == model.ConditionFalse && len(s.samples) == 0:
 		s.found = model.ConditionUnknown // an earlier leader missed objects, and we can't tell how they came
 	}
 	now, verdict := time.Now(), cmp.Or(s.found, before)
 	if verdict != before {
 		s.since = now
 	}
-	interval := x.lookInterval(verdict, now.Sub(s.since))
+	interval := x.comparisonInterval(verdict, now.Sub(s.since))
 	s.suspected = seen.Missing != ""
 	if s.suspected && verdict != model.ConditionFalse {
-		interval = x.lookInterval("", 0) / 2
+		interval = x.comparisonInterval("", 0) / 2
 	}
 	s.busy, s.due, s.samples = false, now.Add(wait.Jitter(interval, 0.1)), seen.Samples
 	if verdict == model.ConditionTrue && !s.suspected {
@@ -167,16 +168,17 @@ func (x *replications) learnCopies(s *replication, before model.ConditionStatus,
 	}
 }
 
-// lookInterval returns the time between looks, if a verdict has stood for some time.
-func (x *replications) lookInterval(verdict model.ConditionStatus, stood time.Duration) time.Duration {
-	longest := provenLookPeriods * x.cfg.CopyPeriod
+// comparisonInterval returns the time between comparisons. stood is how long the verdict has been unchanged.
+func (x *replications) comparisonInterval(verdict model.ConditionStatus, stood time.Duration) time.Duration {
+	longest := provenComparisonPeriods * x.cfg.CopyPeriod
 	if verdict == model.ConditionTrue {
 		return longest
 	}
-	return min(max(lookPeriods*x.cfg.CopyPeriod, stood/10), longest)
+	return min(max(comparisonPeriods*x.cfg.CopyPeriod, stood/10), longest)
 }
 
-// verdictOf returns the fields found and missing of a deployment's replication.
+// verdictOf returns whether a deployment's data grids copy objects, or "" if this leader does not know yet. If they do
+// not, missing names a data grid that lacks objects.
 func (x *replications) verdictOf(key string) (found model.ConditionStatus, missing string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -140,7 +140,7 @@ func TestUnitThatIsOnlyRememberedIsDeployedAgain(t *testing.T) {
 		for name, see := range map[string]func(w *world, id string){
 			"found by a poll": func(w *world, _ string) { w.leader().PollUnits("a", true) },
 			"told by drift": func(w *world, id string) {
-				w.leader().Observe("a", Report{Unit: id, Deployment: "cart", Condition: condition})
+				w.leader().Observe("a", UnitReport{Unit: id, Deployment: "cart", Condition: condition})
 			},
 		} {
 			t.Run(condition+" "+name, func(t *testing.T) {

@@ -14,34 +14,34 @@ import (
 
 // run is one period of leadership. Its in-memory state is dropped when it ends.
 //
-// The run itself reconciles deployments and schedules the calls for their units. Each other job has a part, which
-// owns its state and its mutex. No part takes mu while it holds its own mutex.
+// The run itself reconciles deployments and schedules the calls for their units. Each other job, such as checks or
+// backups, has a component that owns its state and its mutex. No component locks run.mu while it holds its own mutex.
 type run struct {
 	*scope
 	dispatcher *Dispatcher
 
-	records      *records
-	planner      *planner
-	caller       caller
-	pacer        *pacer
-	outages      *outages
-	notes        *noteIndex
-	searches     *searches
-	checks       *checks
-	exams        *checks
-	spotChecks   *checks
-	preparations *preparations
-	backups      *backups
-	rescues      *rescues
-	fetches      *fetches
-	replications *replications
-	inspector    *inspection.Inspector
+	records           *records
+	planner           *planner
+	caller            caller
+	pacer             *pacer
+	outages           *outages
+	notes             *noteIndex
+	searches          *searches
+	checks            *checks
+	preChecks         *checks
+	spotChecks        *checks
+	preparations      *preparations
+	backups           *backups
+	fullVolumeBackups *fullVolumeBackups
+	fetches           *fetches
+	replications      *replications
+	inspector         *inspection.Inspector
 
 	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}
 	// clustersNow tells runClusters that clusters changed.
 	clustersNow chan struct{}
-	// remembered holds the states that earlier runs of this process saw. It is read-only.
+	// remembered holds when earlier runs of this process first saw each rollout in progress. It is read-only.
 	remembered map[string]rolloutCache
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
@@ -51,45 +51,45 @@ type run struct {
 	mu          sync.Mutex
 	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
-	// wanting are the deployments that would use another cluster if they could, or
-	// that could not be recorded.
+	// wanting holds the deployments to reconcile whenever any cluster changes: those that would use another cluster if
+	// they could, and those whose last reconcile failed.
 	wanting map[string]bool
 	// waiting holds, by cluster, the deployments that have a call to make once the cluster may be
 	// called again.
 	waiting map[string]map[string]bool
 	// changed holds the cluster changes that runClusters has not handled yet.
-	changed map[string]clusterNews
+	changed map[string]clusterUpdate
 }
 
 // newRun returns a run that starts no more calls once ctx has ended.
 func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
-	s := &scope{cfg: d.cfg, timing: d.cfg.timing(), deps: d.deps, metrics: d.metrics, term: term, queue: queue.NewKeys()}
-	s.turns = queue.NewTurns(ctx, d.cfg.Turns, func(cluster string) int { return d.deps.Fleet.Concurrency(cluster) }, d.deps.Lag, &s.wg)
+	s := &scope{cfg: d.cfg, timing: d.cfg.timing(), deps: d.deps, metrics: d.metrics, term: term, queue: queue.NewWorkQueue()}
+	s.limiter = queue.NewCallLimiter(ctx, d.cfg.CallSlots, func(cluster string) int { return d.deps.Fleet.Concurrency(cluster) }, d.deps.LeaderLag, &s.wg)
 	r := &run{
-		scope:        s,
-		dispatcher:   d,
-		records:      &records{scope: s, loaded: map[string][]*storedUnit{}, written: map[string]lastWrite{}},
-		planner:      &planner{scope: s, dispatcher: d, kept: map[string]*keptPlan{}},
-		caller:       caller{s},
-		pacer:        &pacer{scope: s, paces: map[string]*pace{}},
-		outages:      &outages{calmPeriod: d.cfg.CalmPeriod, byCluster: map[string]*status.Outage{}},
-		notes:        newNoteIndex(s),
-		checks:       &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, last: map[string]*lastCheck{}},
-		exams:        &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}},
-		spotChecks:   &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, isRoutine: true},
-		preparations: &preparations{scope: s, byKey: map[string]map[string]preparation{}},
-		backups:      &backups{scope: s, byKey: map[string]map[string]*backupBefore{}},
-		rescues:      &rescues{scope: s, byKey: map[string]map[string]*rescue{}},
-		fetches:      &fetches{scope: s, byKey: map[string]map[string]*moduleFetch{}},
-		replications: &replications{scope: s, looking: make(chan struct{}, maxLooking), byKey: map[string]*replication{}},
-		resyncNow:    make(chan struct{}, 1),
-		clustersNow:  make(chan struct{}, 1),
-		comparing:    make(chan struct{}, maxComparing),
-		deployments:  map[string]*deploymentCache{},
-		phases:       map[model.UnitPhase]int{},
-		wanting:      map[string]bool{},
-		waiting:      map[string]map[string]bool{},
-		changed:      map[string]clusterNews{},
+		scope:             s,
+		dispatcher:        d,
+		records:           &records{scope: s, loaded: map[string][]*storedUnit{}, written: map[string]lastWrite{}},
+		planner:           &planner{scope: s, dispatcher: d, kept: map[string]*cachedPlan{}},
+		caller:            caller{s},
+		pacer:             &pacer{scope: s, paces: map[string]*pace{}},
+		outages:           &outages{stablePeriod: d.cfg.StablePeriod, byCluster: map[string]*status.Outage{}},
+		notes:             newNoteIndex(s),
+		checks:            &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, last: map[string]*lastCheck{}},
+		preChecks:         &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}},
+		spotChecks:        &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, isRoutine: true},
+		preparations:      &preparations{scope: s, byKey: map[string]map[string]preparation{}},
+		backups:           &backups{scope: s, byKey: map[string]map[string]*backupBefore{}},
+		fullVolumeBackups: &fullVolumeBackups{scope: s, byKey: map[string]map[string]*fullVolumeBackup{}},
+		fetches:           &fetches{scope: s, byKey: map[string]map[string]*moduleFetch{}},
+		replications:      &replications{scope: s, comparisonSlots: make(chan struct{}, maxReplicationComparisons), byKey: map[string]*replication{}},
+		resyncNow:         make(chan struct{}, 1),
+		clustersNow:       make(chan struct{}, 1),
+		comparing:         make(chan struct{}, maxComparing),
+		deployments:       map[string]*deploymentCache{},
+		phases:            map[model.UnitPhase]int{},
+		wanting:           map[string]bool{},
+		waiting:           map[string]map[string]bool{},
+		changed:           map[string]clusterUpdate{},
 	}
 	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, planInput: r.dispatcher.PlanInput, byKey: map[string]*search{}}
 	r.inspector = r.newInspector()
@@ -104,16 +104,17 @@ func (r *run) forget(key string) {
 	r.pacer.forget(key)
 	r.searches.forget(key)
 	r.checks.forget(key)
-	r.exams.forget(key)
+	r.preChecks.forget(key)
 	r.spotChecks.forget(key)
 	r.preparations.forget(key)
 	r.backups.forget(key)
-	r.rescues.forget(key)
+	r.fullVolumeBackups.forget(key)
 	r.fetches.forget(key)
 	r.replications.forget(key)
 }
 
-// keep stores a part's entries for a deployment. Most deployments have none, and take no room then.
+// keep stores entries as byKey[key]. If entries is empty, it deletes the key instead, which saves memory because most
+// deployments have no entries.
 func keep[K comparable, V any](byKey map[string]map[K]V, key string, entries map[K]V) {
 	if len(entries) == 0 {
 		delete(byKey, key)

@@ -17,17 +17,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// scope is what all parts of a run share: the clocks, the queues, and the ways to the store and the clusters. Its
-// fields never change.
+// scope holds what all components of a run share: the configuration, the clocks, the queues, and the access to the
+// store and the clusters. Its fields never change.
 type scope struct {
 	cfg     Config
 	timing  *schedule.Timing
 	deps    Deps
 	metrics *dispatcherMetrics
 	term    uint64
-	// queue holds the deployments to reconcile, and turns starts the calls to clusters.
-	queue *queue.Keys
-	turns *queue.Turns
+	// queue holds the deployments to reconcile. limiter queues and starts the calls to clusters.
+	queue   *queue.WorkQueue
+	limiter *queue.CallLimiter
 	// wg counts every goroutine of the run, calls included.
 	wg sync.WaitGroup
 }
@@ -35,21 +35,25 @@ type scope struct {
 // now returns the time to record. It is wall-clock time and may jump.
 func (s *scope) now() time.Time { return s.deps.Now().UTC().Round(0) }
 
-// clock returns the time by which waits are measured. It stands still while the leader lags.
-func (s *scope) clock() time.Time { return time.Now().Add(-s.deps.Lag()) }
+// clock returns the monotonic time by which soak times and deadlines are measured. It excludes the time for which the
+// leader's process was stalled.
+func (s *scope) clock() time.Time { return time.Now().Add(-s.deps.LeaderLag()) }
 
-// moment returns the time and the chance for a decision of package schedule.
-func moment() schedule.Moment { return schedule.Moment{Now: time.Now(), Chance: rand.Float64()} }
-
-// watchLag returns a function that reports whether the leader has since lagged enough to explain a failed call.
-func (s *scope) watchLag() (explains func() bool) {
-	began, before := time.Now(), s.deps.Lag()
-	return func() bool { return s.deps.Lag()-before >= max(time.Second, time.Since(began)/2) }
+// moment returns the current time and a random number, which the pure package schedule cannot obtain itself.
+func moment() schedule.TimeAndJitter {
+	return schedule.TimeAndJitter{Now: time.Now(), Random: rand.Float64()}
 }
 
-// view reads this node's local state, which is recent enough. A run starts only after all earlier
-// commits are applied here. Each write of the run returns only after it is applied here. Changes by
-// other writers send a hint once they are applied.
+// watchLag returns a function that reports whether the leader's process has been stalled for so long since the call of
+// watchLag that this could explain a failed call.
+func (s *scope) watchLag() (explains func() bool) {
+	began, before := time.Now(), s.deps.LeaderLag()
+	return func() bool { return s.deps.LeaderLag()-before >= max(time.Second, time.Since(began)/2) }
+}
+
+// view reads this node's local state, without a linearizable read. That state is recent enough for three reasons. A run
+// starts only after all earlier commits are applied here. Each write of the run returns only after it is applied here.
+// And a change by another writer triggers a reconcile once it is applied.
 func (s *scope) view(ctx context.Context, fn func(storage.Reader) error) (index uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.StoreTimeout)
 	defer cancel()
@@ -80,18 +84,18 @@ func (s *scope) windowOf(cluster string) *model.Window {
 	return model.WindowOf(view.Spec.Window)
 }
 
-// looksPerSecond limits the rate of checks of a cluster's running units if each check is a request
-// to Kubernetes.
-const looksPerSecond = 20
+// maxPollsPerSecond limits how many of a cluster's running units are polled per second, if each poll is a request to
+// Kubernetes.
+const maxPollsPerSecond = 20
 
-// pollInterval returns the time between looks at a running unit that no watch covers. If its pods are visible, this
-// is a third of the usual interval, because nothing else reports that they are gone.
+// pollInterval returns the time between polls of a running unit that no watch covers. If we have access to its pods,
+// this is a third of the usual interval, because nothing else reports that they are gone.
 func (s *scope) pollInterval(cluster string) time.Duration {
 	view, known := s.deps.Inventory.Cluster(cluster)
-	if !known || !view.Capabilities().Seen() {
+	if !known || !view.Capabilities().HasKubernetesAccess() {
 		return s.cfg.SettledPollInterval
 	}
-	return max(s.cfg.SettledPollInterval/3, time.Duration(view.Units)*time.Second/looksPerSecond)
+	return max(s.cfg.SettledPollInterval/3, time.Duration(view.Units)*time.Second/maxPollsPerSecond)
 }
 
 // mayCall reports whether a cluster may be called now.
@@ -99,10 +103,10 @@ func (s *scope) mayCall(cluster string) bool {
 	return s.deps.Fleet.Concurrency(cluster) > 0 && s.deps.Gate.Allow(cluster) // asking for the client would read its kubeconfig
 }
 
-// reach returns the way to a cluster. It is empty if the cluster is unknown.
-func (s *scope) reach(cluster string) crm.Cluster {
+// reach returns the clients for a cluster, or the zero value if the cluster is unknown.
+func (s *scope) reach(cluster string) crm.ClusterAccess {
 	client, _ := s.deps.Fleet.Client(cluster)
-	return crm.Reach(client)
+	return crm.AccessOf(client)
 }
 
 // kubernetesOf returns the Kubernetes of a cluster if it may be called now, or nil.
@@ -125,16 +129,17 @@ func (s *scope) dataGrid(ctx context.Context, from crm.Origin, unit model.UnitSt
 	return grid, nil
 }
 
-// notesOf reads the notes of a deployment's units in a cluster.
+// notesOf returns the notes (crm.Note) in a cluster that name a deployment as the owner of their unit.
 func (s *scope) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string, owner kube.ClaimOwner) ([]crm.Note, error) {
-	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: s.deps.Fence(cluster, s.term), Deployment: key}, class)
-	if crm.Forbidden(err) {
+	notes, err := kubernetes.UnitNotes(ctx, crm.Origin{Term: s.deps.Fence(cluster, s.term), Deployment: key}, class)
+	if crm.IsForbidden(err) {
 		return nil, nil // treated like missing access
 	}
 	return notesFor(key, owner, notes), err
 }
 
-// digestOf returns a digest of a unit's functions as they would be in a cluster, or "" if we can't look there.
+// digestOf returns the digest that a unit's functions would have in a cluster, or "" if we have no access to the
+// cluster's Kubernetes.
 func (s *scope) digestOf(cluster string, unit *model.DeploymentUnit) string {
 	if kubernetes := s.reach(cluster).Kubernetes; kubernetes != nil {
 		return kubernetes.DigestFunctions(unit.Functions)

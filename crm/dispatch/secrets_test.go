@@ -116,8 +116,8 @@ func TestUnitWithSecretsIsNotSentWithoutAccess(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "cart-1", Functions: []model.FunctionDeploymentSpec{{PullSecrets: []string{"oaas.shop.registry"}}}}
 	for _, call := range []string{decision.CallDeploy, decision.CallChange} {
-		o := makeCall(t.Context(), crm.Cluster{}, unitCall{call: call, unit: unit}) // any call panics
-		if says, _ := aboutCluster(o.Err); o.Err == nil || says || crm.Refused(o.Err) {
+		o := makeCall(t.Context(), crm.ClusterAccess{}, unitCall{call: call, unit: unit}) // any call panics
+		if says, _ := aboutCluster(o.Err); o.Err == nil || says || crm.IsRejection(o.Err) {
 			t.Fatalf("%s: got %v, want a failure that is retried and says nothing about the cluster", call, o.Err)
 		}
 		contains(t, o.Err.Error(), "oprc-pm clusters access")

@@ -53,7 +53,7 @@ func TestBadRolloutIsNoOutage(t *testing.T) {
 				}
 				// When the old one ends, too, it is an outage.
 				w.sims["a"].SetFaults(sim.Faults{Condition: "Down"})
-				w.leader().Observe("a", Report{Unit: first, Deployment: "cart", Condition: "Down"})
+				w.leader().Observe("a", UnitReport{Unit: first, Deployment: "cart", Condition: "Down"})
 				w.pass(10 * time.Minute)
 				w.says(t, "when the old one is down", model.DeploymentDown, model.ConditionFalse, "0 of 2 units run; the units of revision 1 run in b")
 			})
@@ -125,7 +125,7 @@ func TestVanishedClassIsNoOutage(t *testing.T) {
 			t.Errorf("applied index: got %d, want still %d", got, written)
 		}
 		w.sims["a"].SetFaults(sim.Faults{Condition: "Down"})
-		w.leader().Observe("a", Report{Unit: w.onlyUnitIn("a"), Deployment: "cart", Condition: "Down"})
+		w.leader().Observe("a", UnitReport{Unit: w.onlyUnitIn("a"), Deployment: "cart", Condition: "Down"})
 		w.pass(time.Minute)
 		w.says(t, "when a unit is down", model.DeploymentDown, model.ConditionFalse,
 			"there is no plan to carry out; the units of revision 1 run in b")

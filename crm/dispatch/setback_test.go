@@ -9,7 +9,7 @@ import (
 )
 
 func (w *world) obstruct(site, image, waiting string) {
-	w.sims[site].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: "no"}}})
+	w.sims[site].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, WaitingReason: waiting, Message: "no"}}})
 }
 
 // Fault: The first site can't start one member's new pods, through a release, a second attempt and another release.

@@ -18,7 +18,7 @@ var sicknesses = map[string]func(w *world, site string){
 		w.sims[site].SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "no"}}})
 	},
 	"crashes": func(w *world, site string) {
-		w.sims[site].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:*", Waiting: "CrashLoopBackOff"}}})
+		w.sims[site].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:*", WaitingReason: "CrashLoopBackOff"}}})
 		w.must(w.sims[site].DeleteObject("deployments", platform.ResourceName(w.onlyUnitIn(site))))
 	},
 	"is refused": func(w *world, site string) {

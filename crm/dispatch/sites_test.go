@@ -51,7 +51,7 @@ type fetchingClient struct {
 
 func (f *fetchingFleet) Client(name string) (crm.Client, bool) {
 	client, known := f.Fleet.Client(name)
-	return fetchingClient{client, crm.Reach(client).Kubernetes, &f.arrived}, known
+	return fetchingClient{client, crm.AccessOf(client).Kubernetes, &f.arrived}, known
 }
 
 func (c fetchingClient) CacheModules(_ context.Context, _ crm.Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {

@@ -12,7 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// runStoreWatch turns changes into hints. A resync makes up for lost hints.
+// runStoreWatch watches the store and queues the deployments that change, until ctx ends. If the watch fails, a resync
+// makes up for the missed events.
 func (r *run) runStoreWatch(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := r.watchStore(ctx)

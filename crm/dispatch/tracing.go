@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lateCall is how long after a request the resulting calls still join its trace. Later calls, such
-// as for a lost unit, get their own traces.
+// lateCall is how long after an API request the resulting CRM calls still join its trace. Later calls, such as for a
+// lost unit, get their own traces.
 const lateCall = time.Hour
 
 func isLate(d model.Deployment, now time.Time) bool {
@@ -19,7 +19,7 @@ func isLate(d model.Deployment, now time.Time) bool {
 // trace starts the span of a call, and passes it to the CRM instead of the request's span. It
 // returns nil for calls that are not traced, and for polls of running units, which go on forever.
 func (x caller) trace(c *unitCall) *tracing.Span {
-	if x.deps.Tracer == nil || tracing.IDOf(c.from.TraceParent) == "" {
+	if x.deps.Tracer == nil || tracing.TraceIDOf(c.from.TraceParent) == "" {
 		return nil
 	}
 	request := c.from.TraceParent
@@ -27,10 +27,10 @@ func (x caller) trace(c *unitCall) *tracing.Span {
 	if c.call == decision.CallStatus && (c.late || decision.IsSettled(c.record)) {
 		return nil
 	}
-	span := x.deps.Tracer.Part(request, tracing.Part{Name: "crm " + c.call, Calls: true, Late: c.late})
-	span.Text(tracing.Deployment, c.key)
-	span.Text(tracing.Cluster, c.record.Cluster)
-	span.Text(tracing.Unit, c.record.ID)
+	span := x.deps.Tracer.StartChild(request, tracing.ChildSpan{Name: "crm " + c.call, IsClient: true, NewTrace: c.late})
+	span.SetString(tracing.Deployment, c.key)
+	span.SetString(tracing.Cluster, c.record.Cluster)
+	span.SetString(tracing.Unit, c.record.ID)
 	c.from.TraceParent = span.TraceParent()
 	return span
 }

@@ -64,7 +64,7 @@ func TestCallsAreTraced(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range collector.Spans("") {
-		name := s.About[tracing.Deployment]
+		name := s.Attributes[tracing.Deployment]
 		switch w := want[name]; {
 		case w.trace != "" && (s.Trace != trace || s.Parent != request):
 			t.Errorf("%s: got %+v, want it in the request's trace", name, s)

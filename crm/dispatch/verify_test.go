@@ -152,7 +152,7 @@ func (w *recovery) unitsAndPods(sites []string) map[string][]string {
 	for _, site := range sites {
 		names[site] = append(w.effects(site), w.unitsIn(site)...)
 		client, _ := w.fleet.Client(site)
-		pods := crm.Reach(client).Pods
+		pods := crm.AccessOf(client).Pods
 		if pods == nil {
 			continue
 		}
@@ -306,7 +306,7 @@ func TestFailureAfterResumeKeepsFoundUnits(t *testing.T) {
 			withRecovery(t, shop("img:1"), inThree(true, canaryFirst()), func(_ *testing.T, w *recovery) {
 				old := w.save()
 				w.release(shop("img:2"))
-				w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "broken", Waiting: "ImagePullBackOff"}}})
+				w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "broken", WaitingReason: "ImagePullBackOff"}}})
 				begin(w, old)
 				w.settles(model.RolloutPaused, model.RolloutClustersDiffer)
 				w.untouched(func() {
@@ -394,7 +394,7 @@ func TestLostUnitAfterRestore(t *testing.T) {
 			withRecovery(t, shop("img:1"), inThree(false, &model.Rollout{Wave: new(model.Share("1"))}), func(_ *testing.T, w *recovery) {
 				old := w.save()
 				w.stop()
-				_, err := w.sims["b"].Lose(w.unitIn("b").ID)
+				_, err := w.sims["b"].LoseUnit(w.unitIn("b").ID)
 				w.must(err)
 				w.pass(time.Minute)
 				if w.restore(old); !access {

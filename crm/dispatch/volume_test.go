@@ -86,7 +86,7 @@ func (w *world) must(err error) {
 
 func (w *world) restart(unit model.UnitStatus) error {
 	client, _ := w.fleet.Client("a")
-	return crm.Reach(client).Pods.Restart(w.t.Context(), crm.Origin{}, unit.ID, "")
+	return crm.AccessOf(client).Pods.RestartDataGrid(w.t.Context(), crm.Origin{}, unit.ID, "")
 }
 
 // unitSays waits until some unit of cart has a text in its message or error.
@@ -244,7 +244,7 @@ func TestBrokenSuccessorGivesTheVolumeBack(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w, _ := onVolume(t, cart("a"))
-				w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: broken, Waiting: "CrashLoopBackOff"}}})
+				w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: broken, WaitingReason: "CrashLoopBackOff"}}})
 				w.putPackage(persistent("img:2", "more"))
 				if broken == "img:2" {
 					until(t, "there is a successor", func() bool { return len(w.unitsIn("a")) == 2 })
@@ -316,7 +316,7 @@ func TestObjectsBehindABrokenFunctionAreAtStake(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls)
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", WaitingReason: "CrashLoopBackOff"}}})
 		w.putPackage(persistent("img:1"))
 		w.lead(1)
 		w.put(cart("a"))
@@ -419,7 +419,7 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 func TestAWrongClockCostsNoVolume(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		late := sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond, Now: func() time.Time { return time.Now().Add(-time.Hour) }})
+		late := sim.NewPlatform(sim.PlatformConfig{SecondLength: 10 * time.Millisecond, Now: func() time.Time { return time.Now().Add(-time.Hour) }})
 		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls, withSim("a", func(c *sim.Config) { c.Platform = late }))
 		w.sims["a"].SetFaults(sim.Faults{Volumes: "never-binds"})
 		w.putPackage(persistent("img:1"))

@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// clusterNews describes the changes to a cluster that may require reconciling deployments.
-type clusterNews struct {
+// clusterUpdate describes the changes to a cluster that may require reconciling deployments.
+type clusterUpdate struct {
 	// came and went mean that the cluster was added or removed. This affects deployments that
 	// target it.
 	came, went bool
@@ -31,23 +31,23 @@ type clusterNews struct {
 	reach bool
 }
 
-func (n clusterNews) none() bool { return n == clusterNews{} }
+func (n clusterUpdate) none() bool { return n == clusterUpdate{} }
 
-// newsOf classifies a change to a cluster.
-func newsOf(c inventory.Change) clusterNews {
+// classifyClusterChange classifies a change to a cluster.
+func classifyClusterChange(c inventory.Change) clusterUpdate {
 	switch {
 	case c.After == nil:
-		return clusterNews{went: true}
+		return clusterUpdate{went: true}
 	case c.Before == nil:
-		return clusterNews{came: true, returned: true}
+		return clusterUpdate{came: true, returned: true}
 	case !decision.SameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt):
-		return clusterNews{came: true, went: true, returned: true} // a different cluster now has this name
+		return clusterUpdate{came: true, went: true, returned: true} // a different cluster now has this name
 	}
-	return clusterNews{
+	return clusterUpdate{
 		document: c.Before.Spec.ResourceVersion != c.After.Spec.ResourceVersion,
 		returned: usable(c.After.Health) && !usable(c.Before.Health) ||
 			c.After.Health.Status == model.ClusterHealthy && c.Before.Health.Status != model.ClusterHealthy ||
-			c.After.Capabilities().Seen() && !c.Before.Capabilities().Seen(),
+			c.After.Capabilities().HasKubernetesAccess() && !c.Before.Capabilities().HasKubernetesAccess(),
 		probed: isUnprobed(c.Before.Health.Reason) && !isUnprobed(c.After.Health.Reason),
 	}
 }
@@ -64,16 +64,17 @@ func reachDiffers(a, b model.ClusterHealth) bool {
 
 // clusterChanged receives a change to a cluster. It is called by the inventory and does not block.
 func (r *run) clusterChanged(c inventory.Change) {
-	news := newsOf(c)
+	news := classifyClusterChange(c)
 	r.mu.Lock()
-	// A cluster that wavers changes no condition, but a rollout must know whether it is offline.
+	// A flapping cluster does not change any condition of a deployment, but a rollout must still learn whether the
+	// cluster is offline.
 	news.reach = r.outages.follow(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
 		r.planner.outdateAll()
 	}
 	if !news.none() {
 		known := r.changed[c.Cluster]
-		r.changed[c.Cluster] = clusterNews{
+		r.changed[c.Cluster] = clusterUpdate{
 			came: known.came || news.came, went: known.went || news.went,
 			document: known.document || news.document, returned: known.returned || news.returned,
 			probed: known.probed || news.probed, reach: known.reach || news.reach,
@@ -105,7 +106,7 @@ func (r *run) runClusters(ctx context.Context) {
 		}
 		r.mu.Lock()
 		changed := r.changed
-		r.changed = map[string]clusterNews{}
+		r.changed = map[string]clusterUpdate{}
 		r.mu.Unlock()
 		for cluster, news := range changed {
 			r.wakeFor(ctx, cluster, news)
@@ -144,7 +145,7 @@ func (r *run) wakeFormer(cluster string) {
 	}
 }
 
-func (r *run) wakeFor(ctx context.Context, cluster string, news clusterNews) {
+func (r *run) wakeFor(ctx context.Context, cluster string, news clusterUpdate) {
 	if news.went {
 		r.wakeFormer(cluster)
 	}
@@ -209,15 +210,15 @@ func (r *run) wakeWanting() {
 	}
 }
 
-// wants reports whether a deployment would use another cluster if it could, and whether the
-// obstacle may disappear without a change to a cluster.
+// wants returns two facts about a deployment. another means that it would use another cluster if it could. soon means
+// that the obstacle may disappear without any change to a cluster, so planning must be retried on a timer.
 func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bool) {
 	if desired.Deleting {
 		return false, false
 	}
 	transientError := desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
-	soon = desired.Plan.Shortfall != "" || len(desired.Staying()) > 0 || desired.Awaits() || transientError
-	soon = soon || len(desired.Plan.Undetected) > 0 // the first probe may have ended since the plan, and woken nobody
+	soon = desired.Plan.Shortfall != "" || len(desired.StrandedClusters()) > 0 || desired.AwaitsProbes() || transientError
+	soon = soon || len(desired.Plan.AccessUndetected) > 0 // the first probe may have ended since the plan, and woken nobody
 	another = soon || desired.PlanErr != nil || len(desired.Plan.UnknownEnvs) > 0 || len(desired.Avoided) > 0 || len(desired.Plan.Blocked) > 0
 	another = another || desired.Plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {
@@ -254,7 +255,8 @@ func (r *run) await(cluster, deployment string) {
 	r.waiting[cluster][deployment] = true
 }
 
-// list returns the names under a term of an index.
+// list returns the names that a store index has under the lookup value term, such as the deployments that target an
+// environment.
 func (r *run) list(ctx context.Context, index storage.Index, term string) (names []string, err error) {
 	_, err = r.view(ctx, func(reader storage.Reader) error {
 		names = nil

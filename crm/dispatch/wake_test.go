@@ -43,23 +43,23 @@ func TestNewsOfClusters(t *testing.T) {
 	healthy, dead := view(1, model.ClusterHealthy, model.CircuitClosed), view(1, model.ClusterUnhealthy, model.CircuitOpen)
 	cases := map[string]struct {
 		before, after *inventory.ClusterView
-		want          clusterNews
+		want          clusterUpdate
 	}{
-		"came":      {nil, healthy, clusterNews{came: true, returned: true}},
-		"went":      {healthy, nil, clusterNews{went: true}},
-		"lost":      {healthy, dead, clusterNews{}},
-		"recovered": {dead, healthy, clusterNews{returned: true}},
+		"came":      {nil, healthy, clusterUpdate{came: true, returned: true}},
+		"went":      {healthy, nil, clusterUpdate{went: true}},
+		"lost":      {healthy, dead, clusterUpdate{}},
+		"recovered": {dead, healthy, clusterUpdate{returned: true}},
 		"probed": {&inventory.ClusterView{Health: model.ClusterHealth{Status: model.ClusterUnknown, Reason: inventory.ReasonNotProbed}},
-			view(0, model.ClusterDegraded, model.CircuitClosed), clusterNews{probed: true}},
-		"closed":    {view(1, model.ClusterDegraded, model.CircuitOpen), view(1, model.ClusterDegraded, model.CircuitClosed), clusterNews{returned: true}},
-		"half open": {view(1, model.ClusterUnhealthy, model.CircuitOpen), view(1, model.ClusterUnhealthy, model.CircuitHalfOpen), clusterNews{}},
-		"changed":   {healthy, view(2, model.ClusterHealthy, model.CircuitClosed), clusterNews{document: true}},
-		"its load":  {healthy, healthy, clusterNews{}},
+			view(0, model.ClusterDegraded, model.CircuitClosed), clusterUpdate{probed: true}},
+		"closed":    {view(1, model.ClusterDegraded, model.CircuitOpen), view(1, model.ClusterDegraded, model.CircuitClosed), clusterUpdate{returned: true}},
+		"half open": {view(1, model.ClusterUnhealthy, model.CircuitOpen), view(1, model.ClusterUnhealthy, model.CircuitHalfOpen), clusterUpdate{}},
+		"changed":   {healthy, view(2, model.ClusterHealthy, model.CircuitClosed), clusterUpdate{document: true}},
+		"its load":  {healthy, healthy, clusterUpdate{}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := newsOf(inventory.Change{Cluster: "a", Before: c.before, After: c.after}); got != c.want {
+			if got := classifyClusterChange(inventory.Change{Cluster: "a", Before: c.before, After: c.after}); got != c.want {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 		})

@@ -15,7 +15,7 @@ func TestAWaitForTheFirstProbeNeedsNoWakeUp(t *testing.T) {
 	if another, soon := wants(desired, model.DeploymentObserved{}); !another || soon {
 		t.Errorf("without access: got another %t and soon %t, want only a wake-up by a cluster", another, soon)
 	}
-	desired.Plan.Undetected = []string{"a"}
+	desired.Plan.AccessUndetected = []string{"a"}
 	if _, soon := wants(desired, model.DeploymentObserved{}); !soon {
 		t.Error("before the first probe: the deployment is not planned again by itself")
 	}

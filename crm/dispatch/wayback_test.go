@@ -230,7 +230,7 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 		d.Backup = &model.BackupPolicy{Interval: "24h", BeforeChange: true}
 		w.runWithObjects(d)
 		w.label("closed", "a", "b")
-		w.pass(leavingPatience - time.Minute)
+		w.pass(leavingBackupStallTimeout - time.Minute)
 		if len(w.unitsIn("a")) != 0 {
 			t.Errorf("a still has %v", w.unitsIn("a"))
 		}

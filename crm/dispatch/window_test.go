@@ -185,7 +185,7 @@ type askedClient struct {
 
 func (f *askedFleet) Client(name string) (crm.Client, bool) {
 	client, known := f.Fleet.Client(name)
-	return askedClient{client, crm.Reach(client).Kubernetes, &f.asked}, known
+	return askedClient{client, crm.AccessOf(client).Kubernetes, &f.asked}, known
 }
 
 func (c askedClient) CacheModules(_ context.Context, _ crm.Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {
@@ -217,7 +217,7 @@ func TestASiteFetchesItsModuleBeforeItsWindow(t *testing.T) {
 // Expected: That site gets the fix at once, because it has nothing to interrupt.
 func TestAUnitThatIsDownWaitsForNoWindow(t *testing.T) {
 	withNights(t, persistent("img:1"), nil, func(_ *testing.T, w *world) {
-		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", WaitingReason: "CrashLoopBackOff"}}})
 		w.loseUnit("a")
 		w.settlesAt("DOWN Complete 2 of 3 sites; 1 failing")
 		w.putPackage(persistent("img:2"))

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// lastWrite is the index of the last command about a deployment, and the generation in that command.
+// lastWrite holds the Raft log index of this leader's last command about a deployment, and the deployment's generation
+// in that command.
 type lastWrite struct{ index, generation uint64 }
 
 // recordDecisions records the decisions about a group's members, or about one deployment.
@@ -46,13 +47,13 @@ func (x *records) record(ctx context.Context, w decision.Write) error {
 	return nil
 }
 
-// returnTo replaces the members' documents with earlier ones. The decision is already recorded,
-// so the next leader carries it out if this run does not. It never overwrites a change that a user
+// returnTo carries out a rollback: it replaces the members' deployment documents with earlier ones. The decision is
+// already recorded, so the next leader carries it out if this one does not. It never overwrites a change that a user
 // made in the meantime.
 func (x *records) returnTo(ctx context.Context, g decision.Group, decisions []decision.Decision) error {
 	var puts []storage.Command
 	for i := range g {
-		stored, d := &g[i].Stored.Deployment, decisions[i].ReturnTo
+		stored, d := &g[i].Stored.Deployment, decisions[i].RollbackTo
 		document, err := model.EncodeDeployment(*d)
 		if err != nil {
 			return fmt.Errorf("encode deployment %s: %w", stored.Key, err)
@@ -79,9 +80,10 @@ func (x *records) returnTo(ctx context.Context, g decision.Group, decisions []de
 	return nil
 }
 
-// recognize reports whether this run knows the generation in an event: its last command was accepted with this
-// generation, so it had seen the full desired state by then. ours means that it also made the change itself, or has
-// already acted on it. The index alone can't tell, because one index may hold several changes.
+// recognize compares a watch event with this leader's last write for the deployment. known means that this write was
+// accepted with the event's generation, so the leader has already seen that desired state. ours means that, in
+// addition, the leader made the change itself or has already acted on it. The log index alone cannot tell, because one
+// log entry may hold several changes.
 func (x *records) recognize(event storage.Event) (known, ours bool) {
 	if event.Type != storage.EventPut {
 		return false, false

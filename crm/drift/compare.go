@@ -18,8 +18,8 @@ type findings struct {
 	ended []inventory.UnitRef
 	// changed are units whose phase in the list differs from the recorded one.
 	changed []changedUnit
-	// unknown are listed units that we have no record of and whose ids have our form. foreign are
-	// such units with other ids.
+	// unknown holds the listed units that have no record and whose ids have the format that our planner creates.
+	// foreign holds the listed units without a record whose ids have another format.
 	unknown, foreign []model.DeploymentRecord
 }
 
@@ -50,7 +50,7 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 		was, existed := earlier[unit.Unit]
 		record, listed := told[unit.Unit]
 		if existed {
-			f.judge(was, unit, record, listed)
+			f.compareUnit(was, unit, record, listed)
 		}
 	}
 	byUnit := func(a, b inventory.UnitRef) int { return cmp.Compare(a.Unit, b.Unit) }
@@ -63,9 +63,9 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 	return f
 }
 
-// better reports whether record takes precedence over another record of the same unit. A CRM may
-// still list what it ran earlier under the unit's id. A live record wins over a dead one; on a tie,
-// the one that our unit record names wins.
+// better reports whether record takes precedence over than, another CRM record of the same unit. A CRM may still list
+// what it ran earlier under the unit's id. A record that is not deleted or terminated wins. On a tie, the record whose
+// id is stored in our unit record wins.
 func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
 	if ended := unitphase.Gone(record.Status.Condition); ended != unitphase.Gone(than.Status.Condition) {
 		return !ended
@@ -73,20 +73,20 @@ func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
 	return record.ID == unit.CRMID && than.ID != unit.CRMID
 }
 
-// judge compares a unit, as recorded before and after the list was fetched, with its entry in the
+// compareUnit compares a unit, as recorded before and after the list was fetched, with its entry in the
 // list, if any.
-func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRecord, listed bool) {
+func (f *findings) compareUnit(was, unit inventory.UnitRef, record model.DeploymentRecord, listed bool) {
 	if !listed {
 		if accepted(was) && accepted(unit) {
 			f.missing = append(f.missing, unit)
 		}
 		return
 	}
-	// The dispatcher tracks a unit in transition more closely than a list can.
+	// Skip a unit in transition, because the dispatcher's own polls are more current than the list.
 	if was.Phase != unit.Phase || was.CRMID != unit.CRMID || !settled(unit) {
 		return
 	}
-	phase := unitphase.Of(record.Status.Condition)
+	phase := unitphase.FromCondition(record.Status.Condition)
 	switch {
 	case unitphase.Gone(record.Status.Condition):
 		f.ended = append(f.ended, unit)
@@ -99,7 +99,7 @@ func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRec
 func (f *findings) note(record model.DeploymentRecord) {
 	switch {
 	case unitphase.Gone(record.Status.Condition):
-	case ours(unitID(record)):
+	case hasOurIDFormat(unitID(record)):
 		f.unknown = append(f.unknown, record)
 	default:
 		f.foreign = append(f.foreign, record)
@@ -152,14 +152,14 @@ func crmID(record model.DeploymentRecord) string {
 	return cmp.Or(record.ID, record.DeploymentUnitID)
 }
 
-// form matches the ids that the planner creates: a readable part and 16 characters of lower-case
+// unitIDPattern matches the ids that the planner creates: a readable part and 16 characters of lower-case
 // base32.
-var form = regexp.MustCompile(`^[a-z][a-z0-9-]*-[a-z2-7]{16}$`)
+var unitIDPattern = regexp.MustCompile(`^[a-z][a-z0-9-]*-[a-z2-7]{16}$`)
 
 // maxUnitID is the maximum length of a DNS label. Our ids are DNS labels.
 const maxUnitID = 63
 
-func ours(id string) bool { return len(id) <= maxUnitID && form.MatchString(id) }
+func hasOurIDFormat(id string) bool { return len(id) <= maxUnitID && unitIDPattern.MatchString(id) }
 
 func text(s *string) string {
 	if s == nil {

@@ -212,7 +212,7 @@ func TestForm(t *testing.T) {
 		"nginx-7d5b8c9f6d-x2x4z":               false,
 		"6f1c0c3e-55d4-4b2a-9d1c-0f6f3a1b2c3d": false,
 	} {
-		if got := ours(id); got != want {
+		if got := hasOurIDFormat(id); got != want {
 			t.Errorf("%q: got %v, want %v", id, got, want)
 		}
 	}

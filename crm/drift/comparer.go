@@ -17,7 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// comparer watches one cluster. Except for soon, its fields belong to one goroutine.
+// comparer periodically compares the units that one cluster's CRM lists with the unit records. Except for soon, its
+// fields belong to one goroutine.
 type comparer struct {
 	*Controller
 	name string
@@ -29,15 +30,15 @@ type comparer struct {
 	absent map[string]int
 	// orphans is keyed by the id under which each unit was requested.
 	orphans map[string]*orphan
-	// shown and shownForeign are this cluster's part of the gauges.
+	// shown and shownForeign are this cluster's contributions to the gauges of orphans and of foreign units.
 	shown, shownForeign int64
-	// kept means that there are too many orphans to remove them. keptBefore means that this leader
-	// has reported this before.
+	// kept means that the cluster has too many orphans to remove them safely. keptBefore means that this leader has
+	// already reported that once.
 	kept, keptBefore bool
 	// clock is a monotonic clock for measuring durations.
 	clock func() time.Time
-	// figuresFrom is when to ask the CRM for metrics again.
-	figuresFrom time.Time
+	// nextMetricsRequest is when to ask the CRM for metrics again.
+	nextMetricsRequest time.Time
 	// failing means that the last check failed and the failure was logged.
 	failing bool
 }
@@ -52,28 +53,30 @@ func newComparer(c *Controller, name string, term uint64) *comparer {
 // fence returns the value to send to the CRM instead of the term.
 func (l *comparer) fence() uint64 { return l.deps.Fence(l.name, l.term) }
 
-// hurry requests an early check. It may be called from any goroutine.
-func (l *comparer) hurry() {
+// checkSoon requests an early check. It may be called from any goroutine.
+func (l *comparer) checkSoon() {
 	wait.Wake(l.soon)
 }
 
-// siteFactor is how much less often a site is listed. Its uplink may be metered, and the dispatcher sees its pods.
+// siteFactor is the factor by which a site is listed less often than other clusters. A site's uplink may be metered,
+// and the dispatcher watches its pods anyway.
 const siteFactor = 10
 
 // run checks the cluster periodically until ctx ends.
 func (l *comparer) run(ctx context.Context) {
-	defer l.rest()
-	// A new leader's first checks are spread evenly.
+	defer l.clearGauges()
+	// Start at a random time, so that a new leader does not check all clusters at once.
 	timer := time.NewTimer(time.Duration(rand.Float64() * float64(l.cfg.Interval)))
 	defer timer.Stop()
-	// spare is how many checks a busy leader may still leave out. It then lists the cluster as rarely as a site.
+	// spare is how many more checks may be skipped while the leader is busy. A busy leader thus lists the cluster as
+	// rarely as it lists a site.
 	spare := 0
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-l.soon:
-			// Many clusters recover together when a network does.
+			// Delay the check by a random time, because many clusters recover together after a network outage.
 			timer.Reset(time.Duration(rand.Float64() * float64(min(l.cfg.ConfirmDelay, l.cfg.Interval))))
 			spare = 0
 			continue
@@ -82,9 +85,9 @@ func (l *comparer) run(ctx context.Context) {
 		view, _ := l.deps.Inventory.Cluster(l.name)
 		delay := l.cfg.Interval
 		switch {
-		case spare > 0 && view.Capabilities().Seen() && l.deps.Busy():
+		case spare > 0 && view.Capabilities().HasKubernetesAccess() && l.deps.IsLeaderBusy():
 			spare--
-		case l.look(ctx):
+		case l.checkOnce(ctx):
 			delay, spare = min(delay, l.cfg.ConfirmDelay), 0
 		case model.IsSiteURL(view.Spec.BaseURL):
 			delay, spare = delay*siteFactor, 0
@@ -95,8 +98,8 @@ func (l *comparer) run(ctx context.Context) {
 	}
 }
 
-// look checks the cluster once. It reports whether a finding needs another check to confirm it.
-func (l *comparer) look(ctx context.Context) (unproven bool) {
+// checkOnce checks the cluster once. It reports whether a finding needs another check to confirm it.
+func (l *comparer) checkOnce(ctx context.Context) (unproven bool) {
 	view, exists := l.deps.Inventory.Cluster(l.name)
 	client, reachable := l.deps.Fleet.Client(l.name)
 	switch {
@@ -105,37 +108,38 @@ func (l *comparer) look(ctx context.Context) (unproven bool) {
 	case !reachable:
 		return true // its client is still being created
 	}
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.LookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.CheckTimeout)
 	defer cancel()
 	begun := time.Now()
 	before := l.deps.Inventory.UnitsOn(l.name)
 	records, err := l.list(ctx, client, before)
-	l.figures.duration.UpdateDuration(begun)
+	l.counters.duration.UpdateDuration(begun)
 	if err != nil {
 		l.noteFailure(ctx, err)
 		return false
 	}
-	l.figures.ok.Inc()
+	l.counters.ok.Inc()
 	l.failing = false
 	l.deps.Sink.PollUnits(l.name, false)
-	// After this, the inventory includes the intent of every call whose effect the list can show.
+	// Wait for the inventory to catch up. A unit is recorded before any call creates it, so the inventory then knows
+	// every unit that we may have put into the list.
 	if err := l.catchUp(ctx, storage.Stale); err != nil {
 		return false
 	}
 	after := l.deps.Inventory.UnitsOn(l.name)
 	found := compare(before, after, records)
 	for _, change := range found.changed {
-		l.figures.changed.Inc()
+		l.counters.changed.Inc()
 		l.deps.Sink.Changed(l.name, change.unit, change.condition, change.message)
 	}
-	l.figures.foreign.Add(int64(len(found.foreign)) - l.shownForeign)
+	l.counters.foreign.Add(int64(len(found.foreign)) - l.shownForeign)
 	l.shownForeign = int64(len(found.foreign))
 	if len(found.unknown)+len(found.foreign) > 0 {
 		l.deps.Sink.Unknown(l.name)
 	}
-	unproven = l.judgeAbsent(ctx, client, found.missing, found.ended)
-	unproven = l.judgeOrphans(ctx, client, found.unknown, found.foreign, len(after)) || unproven
-	l.tellListed(ctx, client, records)
+	unproven = l.handleAbsent(ctx, client, found.missing, found.ended)
+	unproven = l.handleOrphans(ctx, client, found.unknown, found.foreign, len(after)) || unproven
+	l.reportListed(ctx, client, records)
 	return unproven
 }
 
@@ -155,11 +159,11 @@ func answers(view inventory.ClusterView) bool {
 // noteFailure counts a check that returned no list. Such a check proves nothing about any unit.
 func (l *comparer) noteFailure(ctx context.Context, err error) {
 	if crm.ClassOf(err) == crm.ClassNotSupported {
-		l.figures.unlisted.Inc()
+		l.counters.unlisted.Inc()
 		l.deps.Sink.PollUnits(l.name, true)
 		return
 	}
-	l.figures.failed.Inc()
+	l.counters.failed.Inc()
 	if !l.failing && !errors.Is(context.Cause(ctx), context.Canceled) {
 		l.failing = true
 		l.deps.Logger.Warn("records of a cluster cannot be listed", "cluster", l.name, "err", err)
@@ -181,19 +185,19 @@ func (l *comparer) catchUp(ctx context.Context, how storage.Consistency) error {
 	return nil
 }
 
-// maxAsked is how many units of one cluster are queried by name concurrently.
-const maxAsked = 4
+// maxConcurrentQueries is how many units of one cluster are queried by name concurrently.
+const maxConcurrentQueries = 4
 
-// judgeAbsent handles units that are missing from the list or listed as ended. It reports whether
+// handleAbsent handles units that are missing from the list or listed as ended. It reports whether
 // one of them needs another check to confirm it. Both cases are counted together, because a CRM may
 // forget an ended unit between two checks.
-func (l *comparer) judgeAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
+func (l *comparer) handleAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
 	absent := map[string]int{}
 	var group errgroup.Group
-	group.SetLimit(maxAsked)
+	group.SetLimit(maxConcurrentQueries)
 	note := func(unit inventory.UnitRef, remembered bool) {
 		absent[unit.Unit] = l.absent[unit.Unit] + 1
-		if absent[unit.Unit] < provenLooks {
+		if absent[unit.Unit] < checksToConfirm {
 			unproven = true
 			return
 		}
@@ -213,42 +217,41 @@ func (l *comparer) judgeAbsent(ctx context.Context, client crm.Client, missing, 
 	return unproven
 }
 
-// ask queries an absent unit by name, so that a truncated, filtered or stale list does not cause
-// endless redeploys. The response counts like any other status check; without a response, the next
-// check asks again. remembered means that the list showed the unit as ended. Such a unit is lost
-// even if it is only reported as down, because not every CRM distinguishes the two in a query by
-// name.
+// ask queries an absent unit by name, so that a truncated, filtered or stale list does not cause endless redeploys. The
+// response counts like any other status check; without a response, the next check asks again. remembered means that the
+// list showed the unit as deleted or terminated. Such a unit counts as lost even if the query reports it only as down,
+// because not every CRM distinguishes down from deleted in a query by name.
 func (l *comparer) ask(ctx context.Context, client crm.Client, unit inventory.UnitRef, remembered bool) {
 	fence, began := l.fence(), time.Now()
 	status, err := client.Status(ctx, crm.Origin{Term: fence}, unit.CRMID)
-	l.deps.Heard(l.name, began, fence, false, err)
-	phase := unitphase.Of(status.Status)
+	l.deps.OnCallResult(l.name, began, fence, false, err)
+	phase := unitphase.FromCondition(status.Status)
 	switch class := crm.ClassOf(err); {
 	case class == crm.ClassNotFound,
 		err == nil && (unitphase.Gone(status.Status) || remembered && phase == model.UnitDown):
-		l.figures.lost.Inc()
+		l.counters.lost.Inc()
 		l.deps.Logger.Warn("unit was lost", "cluster", l.name, "deployment", unit.Deployment, "unit", unit.Unit)
 		l.deps.Sink.Lost(l.name, unit)
 	case err == nil && phase != "" && phase != unit.Phase:
-		l.figures.changed.Inc()
+		l.counters.changed.Inc()
 		l.deps.Sink.Changed(l.name, unit, status.Status, text(status.Message))
 	}
 }
 
-// showOrphans sets this cluster's part of the gauge.
+// showOrphans updates this cluster's contribution to the gauge of orphans.
 func (l *comparer) showOrphans() {
 	proven := int64(0)
 	for id, o := range l.orphans {
-		if o.looks >= provenLooks && o.elsewhere == "" && ours(id) {
+		if o.timesSeen >= checksToConfirm && o.elsewhere == "" && hasOurIDFormat(id) {
 			proven++
 		}
 	}
-	l.figures.orphans.Add(proven - l.shown)
+	l.counters.orphans.Add(proven - l.shown)
 	l.shown = proven
 }
 
-// rest removes this cluster's part from the gauges.
-func (l *comparer) rest() {
-	l.figures.orphans.Add(-l.shown)
-	l.figures.foreign.Add(-l.shownForeign)
+// clearGauges removes this cluster's contributions from the gauges.
+func (l *comparer) clearGauges() {
+	l.counters.orphans.Add(-l.shown)
+	l.counters.foreign.Add(-l.shownForeign)
 }

@@ -12,13 +12,13 @@ import (
 type OrphanPolicy string
 
 const (
-	// OrphanReport only reports them.
+	// OrphanReport only reports orphans, and leaves them running.
 	OrphanReport OrphanPolicy = "report"
 	// OrphanAdopt reconciles the deployments of the unit's class, so that a deployment that wants
 	// exactly this unit takes it over. It reports the units that remain unknown.
 	OrphanAdopt OrphanPolicy = "adopt"
-	// OrphanRemove deletes them after OrphanGrace. Do not use it with CRMs that also serve another
-	// oprc-pm control plane: its units look like orphans here.
+	// OrphanRemove deletes orphans after OrphanGrace. Do not use it with CRMs that also serve another oprc-pm control
+	// plane: its units look like orphans here.
 	OrphanRemove OrphanPolicy = "remove"
 )
 
@@ -29,8 +29,8 @@ type Config struct {
 	// ConfirmDelay is the time before a cluster with missing or unknown units is checked again. It
 	// is also the longest wait after a cluster has recovered. It has the same jitter.
 	ConfirmDelay time.Duration
-	// LookTimeout bounds one check of one cluster.
-	LookTimeout time.Duration
+	// CheckTimeout bounds one check of one cluster.
+	CheckTimeout time.Duration
 	// OrphanPolicy says what to do about orphans. OrphanGrace is how long an orphan must have been
 	// seen before it is removed.
 	OrphanPolicy OrphanPolicy
@@ -48,7 +48,7 @@ func DefaultConfig() Config {
 	return Config{
 		Interval:     30 * time.Second,
 		ConfirmDelay: 5 * time.Second,
-		LookTimeout:  30 * time.Second,
+		CheckTimeout: 30 * time.Second,
 		OrphanPolicy: OrphanReport,
 		OrphanGrace:  time.Minute,
 		PageSize:     500,
@@ -62,7 +62,7 @@ func (c Config) Validate() error {
 	var errs crm.Problems
 	errs.AddIf(c.Interval <= 0, "drift interval must be positive")
 	errs.AddIf(c.ConfirmDelay <= 0, "drift confirm delay must be positive")
-	errs.AddIf(c.LookTimeout <= 0, "drift look timeout must be positive")
+	errs.AddIf(c.CheckTimeout <= 0, "drift look timeout must be positive")
 	errs.AddIf(c.StoreTimeout <= 0, "drift store timeout must be positive")
 	errs.AddIf(c.OrphanGrace < 0, "drift orphan grace must not be negative")
 	errs.AddIf(c.PageSize <= 0 || c.MaxRecords < c.PageSize, "drift page size must be positive and at most max records")

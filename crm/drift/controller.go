@@ -44,16 +44,16 @@ type Sink interface {
 	Lost(cluster string, unit inventory.UnitRef)
 	// Changed reports that the CRM's state of a unit differs from the recorded one.
 	Changed(cluster string, unit inventory.UnitRef, condition, message string)
-	// Found reports a unit that has no record, but whose note names a deployment of this control
-	// plane.
+	// Found reports a unit that has no record, but whose note (its metadata in Kubernetes) names a deployment of this
+	// control plane.
 	Found(cluster string, note crm.Note)
 	// Unknown reports that a cluster runs units that have no record.
 	Unknown(cluster string)
 	// PollUnits sets whether the units in a cluster must be polled one by one, because its CRM
 	// cannot list them.
 	PollUnits(cluster string, on bool)
-	// Wake queues a deployment for reconciling.
-	Wake(deployment string)
+	// QueueReconcile queues a deployment for reconciling.
+	QueueReconcile(deployment string)
 }
 
 // Deps holds a Controller's dependencies.
@@ -69,13 +69,14 @@ type Deps struct {
 	// Fence maps a leader's term to the term sent to a cluster's CRM. If it is nil, the term is
 	// sent unchanged.
 	Fence func(cluster string, term uint64) uint64
-	// Heard receives the result of each call that carried such a term, when the call began, and
-	// whether it was meant to change something. It must not block. May be nil.
-	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
-	// Listed receives the full list of records of a cluster's CRM. It must not block. May be nil.
-	Listed func(cluster string, records []model.DeploymentRecord)
-	// Busy reports whether many calls wait in the leader's queue. It must not block. May be nil.
-	Busy func() bool
+	// OnCallResult receives the result of each call that carried a fencing term. began is when the call began, shown is
+	// the term that was sent, and changes says whether the call was meant to change something. It must not block, and
+	// may be nil.
+	OnCallResult func(cluster string, began time.Time, shown uint64, changes bool, err error)
+	// OnRecordsListed receives the full list of records of a cluster's CRM. It must not block. May be nil.
+	OnRecordsListed func(cluster string, records []model.DeploymentRecord)
+	// IsLeaderBusy reports whether many calls wait in the leader's queue. It must not block. May be nil.
+	IsLeaderBusy func() bool
 }
 
 // withCallbacks replaces nil callbacks with defaults.
@@ -83,23 +84,23 @@ func (d Deps) withCallbacks() Deps {
 	if d.Fence == nil {
 		d.Fence = func(_ string, term uint64) uint64 { return term }
 	}
-	if d.Heard == nil {
-		d.Heard = func(string, time.Time, uint64, bool, error) {}
+	if d.OnCallResult == nil {
+		d.OnCallResult = func(string, time.Time, uint64, bool, error) {}
 	}
-	if d.Listed == nil {
-		d.Listed = func(string, []model.DeploymentRecord) {}
+	if d.OnRecordsListed == nil {
+		d.OnRecordsListed = func(string, []model.DeploymentRecord) {}
 	}
-	if d.Busy == nil {
-		d.Busy = func() bool { return false }
+	if d.IsLeaderBusy == nil {
+		d.IsLeaderBusy = func() bool { return false }
 	}
 	return d
 }
 
 // Controller checks all clusters while its node is the leader.
 type Controller struct {
-	cfg     Config
-	deps    Deps
-	figures *figures
+	cfg      Config
+	deps     Deps
+	counters *driftMetrics
 }
 
 // New creates a Controller. It does no I/O.
@@ -112,14 +113,14 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	}
 	deps = deps.withCallbacks()
 	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
-	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
+	return &Controller{cfg: cfg, deps: deps, counters: newDriftMetrics(deps.Metrics)}, nil
 }
 
-// run is the state of one leader run: a comparer for each cluster.
+// run is the controller's state during one period of leadership: a comparer for each cluster.
 type run struct {
 	*Controller
 	term uint64
-	// wake signals that there are touched clusters.
+	// wake signals that touched has new entries.
 	wake chan struct{}
 
 	// mu guards what follows.
@@ -194,6 +195,6 @@ func (r *run) adjust(ctx context.Context, wg *sync.WaitGroup, name string, soon 
 		return
 	}
 	if exists && soon {
-		present.hurry()
+		present.checkSoon()
 	}
 }

@@ -24,19 +24,19 @@ func TestLostUnitIsFound(t *testing.T) {
 	w.running("a", unit(0))
 	w.running("a", unit(1))
 	l := w.comparer("a", 1)
-	if l.look(t.Context()) || len(w.sink.list()) > 0 {
+	if l.checkOnce(t.Context()) || len(w.sink.list()) > 0 {
 		t.Fatalf("all is well, got %v", w.sink.list())
 	}
-	if lost, err := w.sims["a"].Lose(unit(0)); err != nil || !lost {
+	if lost, err := w.sims["a"].LoseUnit(unit(0)); err != nil || !lost {
 		t.Fatalf("lose a unit: %v, %v", lost, err)
 	}
-	if !l.look(t.Context()) {
+	if !l.checkOnce(t.Context()) {
 		t.Error("a unit was missed for the first time: got no wish to look again soon")
 	}
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("after one look: got %v, want nothing yet", got)
 	}
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if diff := cmp.Diff(w.sink.list(), []string{"lost a cart " + unit(0)}); diff != "" {
 		t.Errorf("after two looks: got -, want +\n%s", diff)
 	}
@@ -47,13 +47,13 @@ func TestUnitThatIsOnlyMissedOnceIsNotLost(t *testing.T) {
 	w := newWorld(t)
 	w.record("a", unit(0), model.UnitRunning)
 	l := w.comparer("a", 1)
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	w.hold("a", unit(0))
-	l.look(t.Context())
-	if _, err := w.sims["a"].Lose(unit(0)); err != nil {
+	l.checkOnce(t.Context())
+	if _, err := w.sims["a"].LoseUnit(unit(0)); err != nil {
 		t.Fatal(err)
 	}
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("missed twice, but not in a row: got %v, want nothing", got)
 	}
@@ -69,13 +69,13 @@ func TestUnitThatAListHidesIsNotLost(t *testing.T) {
 	l := w.comparer("a", 1)
 	ref := w.inv.UnitsOn("a")
 	for range 3 {
-		l.judgeAbsent(t.Context(), client, ref, nil)
+		l.handleAbsent(t.Context(), client, ref, nil)
 	}
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("got %v, want nothing: the CRM knows the unit by name", got)
 	}
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"status"}, Status: http.StatusServiceUnavailable})
-	l.judgeAbsent(t.Context(), client, ref, nil)
+	l.handleAbsent(t.Context(), client, ref, nil)
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("got %v, want nothing while the CRM does not answer", got)
 	}
@@ -87,7 +87,7 @@ func TestChangedConditionIsTaken(t *testing.T) {
 	w.running("a", unit(0))
 	w.running("a", unit(1))
 	w.sims["a"].SetFaults(sim.Faults{Units: []sim.UnitFault{{ID: unit(1), Condition: "Down", Message: "out of memory"}}})
-	w.comparer("a", 1).look(t.Context())
+	w.comparer("a", 1).checkOnce(t.Context())
 	if diff := cmp.Diff(w.sink.list(), []string{"changed a cart " + unit(1) + " Down"}); diff != "" {
 		t.Errorf("got -, want +\n%s", diff)
 	}
@@ -102,11 +102,11 @@ func TestOrphanIsReportedOnce(t *testing.T) {
 	w.running("a", unit(0))
 	w.hold("a", unit(1))
 	l := w.comparer("a", 1)
-	if !l.look(t.Context()) || len(w.events("a")) > 0 {
+	if !l.checkOnce(t.Context()) || len(w.events("a")) > 0 {
 		t.Errorf("after one look: got events %v, want none yet and another look soon", w.events("a"))
 	}
 	for range 4 {
-		if l.look(t.Context()) {
+		if l.checkOnce(t.Context()) {
 			t.Error("a proven orphan that stays: got the wish to look again soon")
 		}
 	}
@@ -114,23 +114,23 @@ func TestOrphanIsReportedOnce(t *testing.T) {
 	if diff := cmp.Diff(w.events("a"), want); diff != "" {
 		t.Errorf("events: got -, want +\n%s", diff)
 	}
-	if got := l.figures.orphans.Load(); got != 1 {
+	if got := l.counters.orphans.Load(); got != 1 {
 		t.Errorf("gauge: got %d orphans, want 1", got)
 	}
 	// The next leader finds it too, and need not tell.
-	l.rest()
+	l.clearGauges()
 	l = w.comparer("a", 2)
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if diff := cmp.Diff(w.events("a"), want); diff != "" {
 		t.Errorf("events after a change of leader: got -, want +\n%s", diff)
 	}
-	if _, err := w.sims["a"].Lose(unit(1)); err != nil {
+	if _, err := w.sims["a"].LoseUnit(unit(1)); err != nil {
 		t.Fatal(err)
 	}
-	l.look(t.Context())
-	if got := l.figures.orphans.Load(); got != 0 {
+	l.checkOnce(t.Context())
+	if got := l.counters.orphans.Load(); got != 0 {
 		t.Errorf("gauge: got %d orphans once it has gone, want 0", got)
 	}
 	if got := w.held("a"); !slices.Equal(got, []string{unit(0)}) {
@@ -152,13 +152,13 @@ func TestOrphanIsRemoved(t *testing.T) {
 	now := time.Now()
 	l.clock = func() time.Time { return now }
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := w.held("a"); len(got) != 4 {
 		t.Fatalf("within the grace: got units %v, want all four", got)
 	}
 	now = now.Add(time.Hour)
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if diff := cmp.Diff(w.held("a"), []string{unit(0), another, foreign}); diff != "" {
 		t.Errorf("after the grace: got -, want +\n%s", diff)
 	}
@@ -172,7 +172,7 @@ func TestOrphanIsRemoved(t *testing.T) {
 			t.Errorf("got a deletion of %s in term %d, want only %s in term 7", call.Unit, call.Term, unit(1))
 		}
 	}
-	if got := l.figures.foreign.Load(); got != 1 {
+	if got := l.counters.foreign.Load(); got != 1 {
 		t.Errorf("gauge: got %d foreign units, want 1", got)
 	}
 }
@@ -192,7 +192,7 @@ func TestOrphanThatBecameAUnitStays(t *testing.T) {
 	record := model.DeploymentRecord{ID: unit(0), DeploymentUnitID: unit(0), PackageName: "shop", ClassKey: "Cart"}
 	w.record("a", unit(0), model.UnitPending)
 	for range 3 {
-		l.judgeOrphans(t.Context(), client, []model.DeploymentRecord{record}, nil, 1)
+		l.handleOrphans(t.Context(), client, []model.DeploymentRecord{record}, nil, 1)
 	}
 	if got := w.held("a"); len(got) != 1 {
 		t.Errorf("got units %v, want the one that is recorded now", got)
@@ -215,7 +215,7 @@ func TestOrphanThatBecomesAUnitWhileItIsRemoved(t *testing.T) {
 	go func() {
 		defer close(done)
 		for range 2 {
-			l.look(t.Context())
+			l.checkOnce(t.Context())
 		}
 	}()
 	until(t, "the deletion is under way", func() bool { return len(w.held("a")) == 0 })
@@ -238,7 +238,7 @@ func TestOrphanIsOfferedForAdoption(t *testing.T) {
 	w.hold("a", unit(1))
 	l := w.comparer("a", 1)
 	for range 2 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if diff := cmp.Diff(w.sink.list(), []string{"wake cart", "wake cart"}); diff != "" {
 		t.Errorf("got -, want +\n%s", diff)
@@ -246,7 +246,7 @@ func TestOrphanIsOfferedForAdoption(t *testing.T) {
 	// One of them turns out to be wanted; the other is told of, and stays.
 	w.record("a", unit(0), model.UnitRunning)
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if diff := cmp.Diff(w.events("a"), []string{"OrphanFound " + unit(1)}); diff != "" {
 		t.Errorf("events: got -, want +\n%s", diff)
@@ -289,7 +289,7 @@ func TestUnitsThatComeAndGoWhileAListIsMade(t *testing.T) {
 			},
 			faults: sim.Faults{Calls: []string{"records"}, HangReply: true},
 			during: func(w *world) {
-				if _, err := w.sims["a"].Lose(unit(0)); err != nil {
+				if _, err := w.sims["a"].LoseUnit(unit(0)); err != nil {
 					w.t.Error(err)
 				}
 				w.forget("a", unit(0))
@@ -305,7 +305,7 @@ func TestUnitsThatComeAndGoWhileAListIsMade(t *testing.T) {
 			w.sims["a"].SetFaults(tt.faults)
 			l := w.comparer("a", 1)
 			unproven := make(chan bool)
-			go func() { unproven <- l.look(t.Context()) }()
+			go func() { unproven <- l.checkOnce(t.Context()) }()
 			if tt.faults.HangReply {
 				until(t, "the list is made", func() bool { return w.calls("a", "records") == 1 })
 			}
@@ -326,7 +326,7 @@ func TestCRMWithoutListing(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	w.sims["a"].SetFaults(sim.Faults{Unimplemented: []string{"records"}})
-	if w.comparer("a", 1).look(t.Context()) {
+	if w.comparer("a", 1).checkOnce(t.Context()) {
 		t.Error("got something unproven, want nothing")
 	}
 	if diff := cmp.Diff(w.sink.list(), []string{"poll a"}); diff != "" {
@@ -349,11 +349,11 @@ func TestBadListProvesNothing(t *testing.T) {
 			w.record("a", unit(0), model.UnitRunning)
 			w.hold("a", unit(1))
 			l := w.comparer("a", 1)
-			l.look(t.Context())
+			l.checkOnce(t.Context())
 			absent, orphans := len(l.absent), len(l.orphans)
 			w.sims["a"].SetFaults(faults)
 			for range 3 {
-				if l.look(t.Context()) {
+				if l.checkOnce(t.Context()) {
 					t.Error("got something unproven from a list that was none")
 				}
 			}
@@ -374,7 +374,7 @@ func TestPages(t *testing.T) {
 	w.hold("a", unit(8))
 	l := w.comparer("a", 1)
 	for range 2 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("got %v, want nothing lost or changed", got)
@@ -387,7 +387,7 @@ func TestPages(t *testing.T) {
 func TestHungListHoldsUpNobodyElse(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.cfg.LookTimeout = 500 * time.Millisecond // for the looks that do not hang, too
+	w.cfg.CheckTimeout = 500 * time.Millisecond // for the looks that do not hang, too
 	w.record("a", unit(0), model.UnitRunning)
 	w.record("b", unit(1), model.UnitRunning)
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"records"}, Hang: true})
@@ -401,13 +401,13 @@ func TestHungListHoldsUpNobodyElse(t *testing.T) {
 func TestLookIsBounded(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.cfg.LookTimeout = 30 * time.Millisecond
+	w.cfg.CheckTimeout = 30 * time.Millisecond
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"records"}, Hang: true})
 	l := w.comparer("a", 1)
 	begun := time.Now()
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if took := time.Since(begun); took > patience/2 {
-		t.Errorf("a hung list took %v, want about %v", took, w.cfg.LookTimeout)
+		t.Errorf("a hung list took %v, want about %v", took, w.cfg.CheckTimeout)
 	}
 	if !l.failing {
 		t.Error("got no failure")
@@ -512,14 +512,14 @@ func TestABusyLeaderListsRarely(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		l := w.comparer(cluster, 1)
 		var leftOutAfter []uint64
-		l.deps.Busy = func() bool {
+		l.deps.IsLeaderBusy = func() bool {
 			if ctx.Err() == nil {
-				leftOutAfter = append(leftOutAfter, l.figures.ok.Get())
+				leftOutAfter = append(leftOutAfter, l.counters.ok.Get())
 			}
 			return true
 		}
-		l.deps.Listed = func(string, []model.DeploymentRecord) {
-			if l.figures.ok.Get() == 3 {
+		l.deps.OnRecordsListed = func(string, []model.DeploymentRecord) {
+			if l.counters.ok.Get() == 3 {
 				stop()
 			}
 		}

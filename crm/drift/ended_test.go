@@ -30,13 +30,13 @@ func TestUnitThatEndedIsLost(t *testing.T) {
 				w.running("a", unit(1))
 				w.report("a", unit(0), condition)
 				l := w.comparer("a", 1)
-				if !l.look(t.Context()) {
+				if !l.checkOnce(t.Context()) {
 					t.Error("a unit had ended for the first time: got no wish to look again soon")
 				}
 				if got := w.sink.list(); len(got) > 0 {
 					t.Errorf("after one look: got %v, want nothing yet", got)
 				}
-				l.look(t.Context())
+				l.checkOnce(t.Context())
 				if diff := cmp.Diff(w.sink.list(), []string{"lost a cart " + unit(0)}); diff != "" {
 					t.Errorf("after two looks: got -, want +\n%s", diff)
 				}
@@ -54,9 +54,9 @@ func TestUnitThatEndedForAMomentIsNotLost(t *testing.T) {
 	l := w.comparer("a", 1)
 	for range 3 {
 		w.report("a", unit(0), "Terminated")
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 		w.report("a", unit(0), "")
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("got %v, want nothing", got)
@@ -109,11 +109,11 @@ func TestUnitThatEndedAndIsForgottenIsLost(t *testing.T) {
 	w.running("a", unit(0))
 	w.report("a", unit(0), "Deleted")
 	l := w.comparer("a", 1)
-	l.look(t.Context())
-	if _, err := w.sims["a"].Lose(unit(0)); err != nil {
+	l.checkOnce(t.Context())
+	if _, err := w.sims["a"].LoseUnit(unit(0)); err != nil {
 		t.Fatal(err)
 	}
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if diff := cmp.Diff(w.sink.list(), []string{"lost a cart " + unit(0)}); diff != "" {
 		t.Errorf("got -, want +\n%s", diff)
 	}
@@ -133,24 +133,24 @@ func TestMassOfEndedUnits(t *testing.T) {
 	}
 	l := w.comparer("a", 1)
 	w.sims["a"].SetFaults(sim.Faults{Condition: "Terminated"})
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	w.sims["a"].SetFaults(sim.Faults{})
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got, calls := w.sink.list(), w.calls("a", "status"); len(got) > 0 || calls > 0 {
 		t.Errorf("one bad list: got %v and %d status calls, want none", got, calls)
 	}
 	w.sims["a"].SetFaults(sim.Faults{Condition: "Terminated"})
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"status"}, Status: http.StatusServiceUnavailable, Units: []sim.UnitFault{{Condition: "Terminated"}}})
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if got := w.sink.list(); len(got) > 0 {
 		t.Errorf("without an answer by name: got %v, want nothing", got)
 	}
 	before := w.calls("a", "status")
 	w.sims["a"].SetFaults(sim.Faults{Condition: "Terminated"})
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if got := len(w.sink.list()); got != all {
 		t.Errorf("got %d units lost, want each of %d once", got, all)
 	}
@@ -162,7 +162,7 @@ func TestMassOfEndedUnits(t *testing.T) {
 		w.record("a", unit(n), model.UnitDeploying)
 	}
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := len(w.sink.list()); got != all {
 		t.Errorf("got %d units lost, want none again that is on its way", got)

@@ -22,7 +22,7 @@ func (l *comparer) list(ctx context.Context, client crm.Client, units []inventor
 	for offset := 0; ; {
 		fence, began := l.fence(), time.Now()
 		page, err := client.Records(ctx, crm.Origin{Term: fence}, crm.RecordFilter{Limit: l.cfg.PageSize, Offset: offset})
-		l.deps.Heard(l.name, began, fence, false, err)
+		l.deps.OnCallResult(l.name, began, fence, false, err)
 		if err != nil {
 			return nil, err
 		}

@@ -30,7 +30,7 @@ func TestTwoNamesForOneCRM(t *testing.T) {
 			w.former("a", unit(1))
 			l := w.comparer("alias", 1)
 			for range 4 {
-				l.look(t.Context())
+				l.checkOnce(t.Context())
 			}
 			want := []string{unit(0)}
 			if policy != OrphanRemove {
@@ -43,7 +43,7 @@ func TestTwoNamesForOneCRM(t *testing.T) {
 			if got := count(events, ReasonSharedCRM+" "+unit(0)); got != 1 {
 				t.Errorf("got events %v, want one that tells of the unit that is recorded for another cluster", events)
 			}
-			if got := l.figures.orphans.Load(); got > 1 {
+			if got := l.counters.orphans.Load(); got > 1 {
 				t.Errorf("gauge: got %d orphans, want the recorded one not counted", got)
 			}
 		})
@@ -77,7 +77,7 @@ func TestMassOfOrphansIsKept(t *testing.T) {
 	for term := range uint64(2) {
 		l := w.comparer("a", 1+term)
 		for range 4 {
-			l.look(t.Context())
+			l.checkOnce(t.Context())
 		}
 	}
 	if got := len(w.held("a")); got != 16 {
@@ -87,12 +87,12 @@ func TestMassOfOrphansIsKept(t *testing.T) {
 		t.Errorf("got %d alarms in %v, want one, over two leaders", got, w.events("a"))
 	}
 	// They get fewer, and what is left is cleaned up.
-	if _, err := w.sims["a"].Lose(unit(10)); err != nil {
+	if _, err := w.sims["a"].LoseUnit(unit(10)); err != nil {
 		t.Fatal(err)
 	}
 	l := w.comparer("a", 3)
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := len(w.held("a")); got != 10 {
 		t.Errorf("got %d units, want the ten that are recorded", got)
@@ -107,7 +107,7 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 	const all = 2000
 	for n := range all {
 		id := fmt.Sprintf("cart%d-%s", n, strings.Repeat("a", 16))
-		if err := w.sims["a"].Inject(model.DeploymentUnit{ID: id, DeploymentKey: "cart", PackageName: "shop", ClassKey: "Cart"}); err != nil {
+		if err := w.sims["a"].InjectUnit(model.DeploymentUnit{ID: id, DeploymentKey: "cart", PackageName: "shop", ClassKey: "Cart"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -115,9 +115,9 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 	for term := range uint64(2) {
 		l := w.comparer("a", 1+term)
 		for range 3 {
-			l.look(t.Context())
+			l.checkOnce(t.Context())
 		}
-		if got := l.figures.orphans.Load(); got != all {
+		if got := l.counters.orphans.Load(); got != all {
 			t.Errorf("gauge: got %d, want %d", got, all)
 		}
 	}
@@ -130,7 +130,7 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 	w.hold("a", unit(0))
 	l := w.comparer("a", 3)
 	for range 3 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if got := w.events("a"); !slices.Contains(got, ReasonOrphansFound+" ") || len(got) != 2 {
 		t.Errorf("one more: got events %v, want two", got)
@@ -159,7 +159,7 @@ func TestUnitNewerThanTheBackupIsKept(t *testing.T) {
 	w.forget("a", unit(0))
 	l := w.comparer("a", 2)
 	for range 4 {
-		l.look(t.Context())
+		l.checkOnce(t.Context())
 	}
 	if diff := cmp.Diff(w.held("a"), []string{unit(1)}); diff != "" {
 		t.Errorf("units: got -, want +\n%s", diff)

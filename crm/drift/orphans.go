@@ -15,10 +15,10 @@ import (
 
 // orphan is a unit that a CRM holds but that is not recorded for its cluster.
 type orphan struct {
-	// since is when it was first seen, and looks is in how many consecutive checks.
-	since time.Time
-	looks int
-	// told means that an event exists. woken means that the deployments that may want it were
+	// since is when the orphan was first seen, and timesSeen is the number of consecutive checks that have seen it.
+	since     time.Time
+	timesSeen int
+	// told means that an event has reported the orphan. woken means that the deployments that may want to adopt it were
 	// queued.
 	told, woken bool
 	// elsewhere is the other cluster for which the unit is recorded, if any. Both names then lead
@@ -26,29 +26,28 @@ type orphan struct {
 	elsewhere string
 }
 
-// provenLooks is how many consecutive checks must agree before anything is done.
-const provenLooks = 2
+// checksToConfirm is how many consecutive checks must agree before anything is done.
+const checksToConfirm = 2
 
-// A cluster is not cleaned up if it has more than fewOrphans orphans and they are more than a
-// quarter of all units with our form of id. It is then more likely that our records are wrong, for
-// example after an old backup of either side was restored.
+// A cluster's orphans are not removed if there are more than fewOrphans, and they make up more than a quarter
+// (1/orphansShare) of the cluster's recorded units and orphans. It is then more likely that our records are wrong, for
+// example after an old backup of the control plane or of the cluster was restored.
 const (
 	fewOrphans   = 5
 	orphansShare = 4
 )
 
-// judgeOrphans handles the listed units that are not recorded for this cluster; recorded is the
-// number of other units. It reports whether one of them needs another check. Foreign units, whose
-// ids do not have our form, are only reported: the legacy package manager may have left them, or
-// another client runs them.
-func (l *comparer) judgeOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
+// handleOrphans handles the listed units that are not recorded for this cluster; recorded is the number of recorded
+// units. It reports whether one of the unrecorded units needs another check. Foreign units, whose ids do not have our
+// format, are only reported: the legacy package manager may have left them, or another client runs them.
+func (l *comparer) handleOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
 	defer l.showOrphans()
 	all := slices.Concat(unknown, foreign)
 	seen := l.noteOrphans(all)
 	unproven = len(seen) < len(all)
 	proven, strange := []model.DeploymentRecord{}, []model.DeploymentRecord{}
 	for _, record := range seen {
-		if ours(unitID(record)) {
+		if hasOurIDFormat(unitID(record)) {
 			proven = append(proven, record)
 		} else {
 			strange = append(strange, record)
@@ -68,14 +67,15 @@ func (l *comparer) judgeOrphans(ctx context.Context, client crm.Client, unknown,
 		}
 		proven = settled
 	}
-	l.tellFound(ctx, slices.Concat(proven, strange))
+	l.reportOrphans(ctx, slices.Concat(proven, strange))
 	if l.cfg.OrphanPolicy == OrphanRemove {
 		unproven = l.clean(ctx, client, proven, recorded) || unproven
 	}
 	return unproven
 }
 
-// noteOrphans counts the unknown units of a list and returns the confirmed orphans.
+// noteOrphans counts how many checks in a row have listed each unknown unit, and returns the units that are now
+// confirmed as orphans.
 func (l *comparer) noteOrphans(unknown []model.DeploymentRecord) (proven []model.DeploymentRecord) {
 	present := map[string]bool{}
 	for _, record := range unknown {
@@ -86,14 +86,14 @@ func (l *comparer) noteOrphans(unknown []model.DeploymentRecord) (proven []model
 			o = &orphan{since: l.clock()}
 			l.orphans[id] = o
 		}
-		o.looks++
+		o.timesSeen++
 		o.elsewhere = ""
 		for _, ref := range l.deps.Inventory.FindUnit(id) {
 			if ref.Unit == id && ref.Cluster != l.name {
 				o.elsewhere = ref.Cluster
 			}
 		}
-		if o.looks >= provenLooks {
+		if o.timesSeen >= checksToConfirm {
 			proven = append(proven, record)
 		}
 	}
@@ -121,7 +121,7 @@ func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.
 		return l.orphans[unitID(record)].elsewhere != ""
 	})
 	if count := len(orphans); count > fewOrphans && count*orphansShare > count+recorded {
-		l.tellKept(ctx, count, count+recorded)
+		l.reportTooManyOrphans(ctx, count, count+recorded)
 		return false
 	}
 	l.kept = false
@@ -145,8 +145,8 @@ func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.
 	return others
 }
 
-// lastRestore returns the newest restore. Nobody chose to give up the units whose records it dropped: they may be
-// all that serves a class.
+// lastRestore returns the newest restore of the control plane's state. Units whose records that restore dropped must
+// not be removed as orphans: no user chose to delete them, and they may be the only units that serve a class.
 func (l *comparer) lastRestore(ctx context.Context) (restored storage.Restored, err error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
@@ -167,13 +167,13 @@ func (l *comparer) remove(ctx context.Context, client crm.Client, record model.D
 	}
 	fence, began := l.fence(), time.Now()
 	err := client.Delete(ctx, crm.Origin{Term: fence, IdempotencyKey: "orphan/" + unit + "/" + strconv.FormatUint(fence, 10)}, crmID(record))
-	l.deps.Heard(l.name, began, fence, true, err)
+	l.deps.OnCallResult(l.name, began, fence, true, err)
 	log := l.deps.Logger.With("cluster", l.name, "unit", unit)
 	if err != nil {
 		log.Warn("orphan was not removed", "err", err)
 	} else {
 		log.Info("orphan was removed")
-		l.figures.removed.Inc()
+		l.counters.removed.Inc()
 		delete(l.orphans, unit)
 		l.write(ctx, l.event(model.EventNormal, ReasonOrphanRemoved, unit,
 			"unit %s of class %s was removed: nobody had recorded it", unit, record.ClassKey))
@@ -190,8 +190,8 @@ func (l *comparer) remove(ctx context.Context, client crm.Client, record model.D
 	}
 }
 
-// recorded returns the control plane's records of a CRM's unit in this cluster. Depending on how,
-// they include everything committed on this node or on any node.
+// recorded returns the control plane's records of a CRM's unit in this cluster. The consistency how determines whether
+// they include everything committed on this node, or on any node.
 func (l *comparer) recorded(ctx context.Context, how storage.Consistency, record model.DeploymentRecord) ([]inventory.UnitRef, error) {
 	if err := l.catchUp(ctx, how); err != nil {
 		return nil, err
@@ -226,6 +226,6 @@ func (l *comparer) wakeClass(ctx context.Context, record model.DeploymentRecord)
 		l.deps.Logger.Warn("deployments of a package cannot be read", "package", record.PackageName, "err", err)
 	}
 	for _, key := range keys {
-		l.deps.Sink.Wake(key)
+		l.deps.Sink.QueueReconcile(key)
 	}
 }

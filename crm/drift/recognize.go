@@ -9,16 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// recognize hands over to the dispatcher the orphans whose note names a deployment of this control
-// plane. They are recorded as its units wherever the deployment is placed, so that their objects
-// are kept or moved. It returns the other orphans.
+// recognize passes to the dispatcher each orphan whose note (crm.Note) names a deployment of this control plane. The
+// dispatcher records it as a unit of that deployment, even if the deployment is placed elsewhere, so that its objects
+// are kept or moved. recognize returns the other orphans.
 func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
-	kubernetes := crm.Reach(client).Kubernetes
+	kubernetes := crm.AccessOf(client).Kubernetes
 	if kubernetes == nil || len(proven) == 0 {
 		return proven
 	}
 	fence := l.fence()
-	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: fence}, "")
+	notes, err := kubernetes.UnitNotes(ctx, crm.Origin{Term: fence}, "")
 	if err != nil {
 		l.deps.Logger.Warn("cannot find out which deployments own the unknown units", "cluster", l.name, "err", err)
 		return proven
@@ -46,10 +46,10 @@ func (l *comparer) deployed(ctx context.Context, key string) (exists bool) {
 	view, _ := l.deps.Inventory.Cluster(l.name)
 	_, err := l.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
 		document, err := reader.Get(storage.DeploymentKey(key))
-		if exists = document != nil; exists && inventory.IsAside(&view.Spec) {
+		if exists = document != nil; exists && inventory.IsUntrustedSite(&view.Spec) {
 			var d model.Deployment
 			d, err = model.ParseDeployment(document)
-			exists = inventory.Names(&d, l.name, view.Spec.Environments)
+			exists = inventory.RefersToCluster(&d, l.name, view.Spec.Environments)
 		}
 		return err
 	})

@@ -28,7 +28,7 @@ func TestOrphanThatSaysWhoseItIs(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
 			w.cfg.OrphanPolicy = policy
-			server := sim.StartFor(t, sim.Config{Name: "p", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+			server := sim.StartForTest(t, sim.Config{Name: "p", Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: time.Millisecond})})
 			dir := filepath.Join(w.secrets, "p")
 			if err := errors.Join(os.MkdirAll(dir, 0o700), server.WriteKubeconfig(filepath.Join(dir, "kubeconfig"))); err != nil {
 				t.Fatal(err)
@@ -39,12 +39,12 @@ func TestOrphanThatSaysWhoseItIs(t *testing.T) {
 			w.leave(client, "other", unit(1))
 			l := w.comparer("p", 1)
 			for range 2 {
-				l.look(t.Context())
+				l.checkOnce(t.Context())
 			}
 			if diff := cmp.Diff(w.sink.list(), want); diff != "" {
 				t.Errorf("got -, want +\n%s", diff)
 			}
-			l.look(t.Context())
+			l.checkOnce(t.Context())
 			if told := w.events("p"); !slices.Contains(told, "OrphanFound "+unit(1)) || slices.Contains(told, "OrphanFound "+unit(0)) != (policy == OrphanReport) {
 				t.Errorf("events: got %v", told)
 			}
@@ -64,15 +64,15 @@ func (w *world) leave(client crm.Client, deployment, id string) {
 	if _, err := client.Deploy(w.t.Context(), crm.Origin{}, content); err != nil {
 		w.t.Fatal(err)
 	}
-	watcher := crm.Reach(client).Kubernetes
+	watcher := crm.AccessOf(client).Kubernetes
 	if watcher == nil {
 		w.t.Fatal("there is no access to the cluster's Kubernetes")
 	}
 	until(w.t, "unit "+id+" has its note", func() bool {
-		if _, err := watcher.SyncUnit(w.t.Context(), crm.Origin{}, unitphase.Question{ID: id, Wanted: content, Note: crm.Note{Unit: id, Deployment: deployment, Grid: "g"}}); err != nil {
+		if _, err := watcher.SyncUnit(w.t.Context(), crm.Origin{}, unitphase.Question{ID: id, Wanted: content, Note: crm.Note{Unit: id, Deployment: deployment, GridDigest: "g"}}); err != nil {
 			return false
 		}
-		notes, err := watcher.Notes(w.t.Context(), crm.Origin{}, "shop.Cart")
+		notes, err := watcher.UnitNotes(w.t.Context(), crm.Origin{}, "shop.Cart")
 		return err == nil && slices.ContainsFunc(notes, func(n crm.Note) bool { return n.Unit == id && n.Deployment == deployment })
 	})
 }
@@ -85,12 +85,12 @@ func TestUnknownUnitsAreAnnounced(t *testing.T) {
 	w.hold("a", unit(0))
 	w.record("a", unit(0), model.UnitRunning)
 	l := w.comparer("a", 1)
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if got := w.sink.unknown.Load(); got != 0 {
 		t.Errorf("got %d reports while every unit has a record, want none", got)
 	}
 	w.hold("a", unit(1))
-	l.look(t.Context())
+	l.checkOnce(t.Context())
 	if got := w.sink.unknown.Load(); got != 1 {
 		t.Errorf("got %d reports of the unknown unit, want 1", got)
 	}

@@ -96,7 +96,7 @@ func (h *heard) PollUnits(cluster string, on bool) {
 	}
 }
 
-func (h *heard) Wake(deployment string) { h.say("wake %s", deployment) }
+func (h *heard) QueueReconcile(deployment string) { h.say("wake %s", deployment) }
 
 // world is a store, an inventory that follows it, and simulated clusters a and b
 // behind real HTTP, of which one deployment, cart, has what tests record.
@@ -117,7 +117,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{
 		t: t, store: memory.New(fsm.NewMachine()), sims: map[string]*sim.Sim{}, cfg: DefaultConfig(), sink: &heard{},
 	}
-	w.cfg.Interval, w.cfg.ConfirmDelay, w.cfg.LookTimeout = 20*time.Millisecond, 10*time.Millisecond, patience
+	w.cfg.Interval, w.cfg.ConfirmDelay, w.cfg.CheckTimeout = 20*time.Millisecond, 10*time.Millisecond, patience
 	w.cfg.OrphanGrace = 0
 	w.inv = inventory.New(w.store, nil, nil)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -257,7 +257,7 @@ func (w *world) forget(cluster, id string) {
 // hold puts a unit into a cluster behind the control plane's back.
 func (w *world) hold(cluster, id string) {
 	w.t.Helper()
-	if err := w.sims[cluster].Inject(model.DeploymentUnit{ID: id, DeploymentKey: "cart", PackageName: "shop", ClassKey: "Cart"}); err != nil {
+	if err := w.sims[cluster].InjectUnit(model.DeploymentUnit{ID: id, DeploymentKey: "cart", PackageName: "shop", ClassKey: "Cart"}); err != nil {
 		w.t.Fatal(err)
 	}
 }

@@ -39,7 +39,7 @@ func TestWallClockThatJumps(t *testing.T) {
 				w.pass(2 * time.Second)
 				w.expect("after it", w.heard(), named("evict opted from c0: Failover"))
 				w.health("c0", model.ClusterHealthy)
-				w.pass(w.cfg.Recovery - time.Second)
+				w.pass(w.cfg.RecoveryPeriod - time.Second)
 				w.expect("while it must be stable", w.heard(), nil)
 				w.pass(2 * time.Second)
 				w.expect("once it is", w.heard(), named("readmit opted to c0"))
@@ -74,14 +74,14 @@ func TestNextLeaderWithAnotherClock(t *testing.T) {
 // moves away or back because of it.
 func TestNobodyLedForAWhile(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
-		w.cfg.Relook = 30 * time.Second
+		w.cfg.NewLeaderDelay = 30 * time.Second
 		w.deploy("opted", optIn(), "c0")
 		w.deploy("away", optIn(), "c1")
 		w.observe("away", []model.AvoidedCluster{{Cluster: "c2", Reason: model.AvoidFailover, Since: time.Now().UTC()}})
 		w.health("c0", model.ClusterUnhealthy)
 		w.pass(time.Hour)
 		stop := w.lead(1)
-		w.pass(w.cfg.Relook - time.Second)
+		w.pass(w.cfg.NewLeaderDelay - time.Second)
 		w.expect("while nothing was looked at again", w.heard(), nil)
 		w.health("c0", model.ClusterHealthy) // it had recovered meanwhile
 		w.pass(2 * time.Second)
@@ -93,7 +93,7 @@ func TestNobodyLedForAWhile(t *testing.T) {
 		w.health("c0", model.ClusterUnhealthy)
 		w.pass(time.Hour)
 		defer w.lead(2)()
-		w.pass(w.cfg.Relook - time.Second)
+		w.pass(w.cfg.NewLeaderDelay - time.Second)
 		w.expect("while it was not confirmed", w.heard(), named())
 		w.pass(2 * time.Second)
 		w.expect("once it was", w.heard(), named("evict opted from c0: Failover", "readmit away to c2"))
@@ -105,7 +105,7 @@ func TestNobodyLedForAWhile(t *testing.T) {
 func TestShortTolerationAndTheBrake(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
 		zero := model.Duration("0s")
-		w.cfg.Confirm = 30 * time.Second
+		w.cfg.MinLostTime = 30 * time.Second
 		for n := range 10 {
 			w.deploy(fmt.Sprintf("d%d", n), &model.Failover{Enabled: true, Toleration: &zero}, fmt.Sprintf("c%d", n))
 		}
@@ -188,7 +188,7 @@ func TestReadingAgainIsNoNews(t *testing.T) {
 		w.health("c0", model.ClusterUnhealthy)
 		w.pass(w.cfg.Toleration + time.Second)
 		w.expect("after the toleration", w.heard(), named("evict opted from c0: Failover"))
-		w.pass(firstPatience + time.Second)
+		w.pass(firstResponseTimeout + time.Second)
 		w.expect("in vain", w.heard(), named("evict opted from c0: Failover"))
 		store.behind()
 		w.health("c1", model.ClusterDegraded) // something changes: it is decided again

@@ -15,20 +15,18 @@ type Config struct {
 	// MaxEvictionsPerMinute limits how many deployments are moved per minute, both away and back. A
 	// tenth of all deployments may move at once, but never more than this limit.
 	MaxEvictionsPerMinute int
-	// Recovery is how long a cluster must have been healthy before deployments
-	// that left it may come back.
-	Recovery time.Duration
-	// BrakeHoldOff is how long most clusters must look alive again, with no further cluster
-	// returning, before evictions resume.
+	// RecoveryPeriod is how long a cluster must have been healthy before deployments that left it may come back.
+	RecoveryPeriod time.Duration
+	// BrakeHoldOff delays the release of the brake, which stops evictions while most clusters look lost. Evictions
+	// resume once most clusters have looked alive for this long, with no further cluster returning.
 	BrakeHoldOff time.Duration
-	// Confirm is the minimum time that a cluster must be lost before deployments leave it,
-	// regardless of the toleration. It is long enough to notice other clusters that were lost at
-	// the same moment. Relook is how long a new leader must watch the clusters before it moves
-	// deployments based on an earlier leader's records. Both follow from the probe settings, see
-	// health.Config.
-	Confirm, Relook time.Duration
-	// SiteLag is added to Confirm if there are sites, which are probed less often.
-	SiteLag time.Duration
+	// MinLostTime is the minimum time that a cluster must be lost before deployments leave it, regardless of the
+	// toleration. It is long enough to notice other clusters that were lost at the same moment. NewLeaderDelay is how
+	// long a new leader must watch the clusters before it moves deployments based on an earlier leader's records. Both
+	// follow from the probe settings, see health.Config.
+	MinLostTime, NewLeaderDelay time.Duration
+	// SiteProbeLag is added to MinLostTime if there are sites, because sites are probed less often than other clusters.
+	SiteProbeLag time.Duration
 	// RetryInterval is the delay before the dispatcher is asked again for a move that it has not
 	// made, for example because no cluster was eligible.
 	RetryInterval time.Duration
@@ -44,7 +42,7 @@ func DefaultConfig() Config {
 	return Config{
 		Toleration:            5 * time.Minute,
 		MaxEvictionsPerMinute: 100,
-		Recovery:              30 * time.Second,
+		RecoveryPeriod:        30 * time.Second,
 		BrakeHoldOff:          time.Minute,
 		RetryInterval:         30 * time.Second,
 		SettleDelay:           100 * time.Millisecond,
@@ -52,15 +50,15 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns all problems, joined.
+// Validate checks the settings, and returns all problems joined into one error.
 func (c Config) Validate() error {
 	var errs crm.Problems
 	errs.AddIf(c.MaxEvictionsPerMinute <= 0, "failover max evictions per minute must be positive")
 	errs.AddIf(c.Toleration < 0, "failover toleration must not be negative")
-	errs.AddIf(c.Recovery < 0, "failover recovery must not be negative")
+	errs.AddIf(c.RecoveryPeriod < 0, "failover recovery must not be negative")
 	errs.AddIf(c.BrakeHoldOff < 0, "failover brake hold-off must not be negative")
-	errs.AddIf(c.Confirm < 0, "failover confirmation must not be negative")
-	errs.AddIf(c.Relook < 0, "failover second look must not be negative")
+	errs.AddIf(c.MinLostTime < 0, "failover confirmation must not be negative")
+	errs.AddIf(c.NewLeaderDelay < 0, "failover second look must not be negative")
 	errs.AddIf(c.SettleDelay < 0, "failover settle delay must not be negative")
 	errs.AddIf(c.RetryInterval <= 0 || c.StoreTimeout <= 0, "failover retry interval and store timeout must be positive")
 	return errors.Join(errs...)

@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is where failover reads its facts and records its events.
+// Store is the part of storage.Store that failover uses to read deployments and to record events.
 type Store = storage.WatchingStore
 
 // Inventory reports the state of the clusters.
@@ -47,7 +47,8 @@ type Deps struct {
 	Metrics   *metrics.Set
 	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
-	// ProbesRarely is health.Monitor.ProbesRarely. It may be nil.
+	// ProbesRarely reports whether the health monitor has recently slowed its probes because the leader was busy
+	// (health.Monitor.ProbesRarely). It may be nil.
 	ProbesRarely func() bool
 }
 
@@ -80,18 +81,18 @@ type run struct {
 	wake   chan struct{}
 	loaded chan struct{}
 
-	// The fields below belong to the deciding goroutine.
+	// The fields below are used only by the goroutine that runs decideUntil.
 	begun  time.Time
 	memory Memory
-	// inherited holds the start times of statuses that are older than this node's inventory.
-	inherited map[string]beginning
+	// inherited holds, by cluster, the start time of a status that began before this node started to watch.
+	inherited map[string]statusStart
 	// waiting and drains are Decisions.Waiting and Drains of the previous round.
 	waiting map[string]int
 	drains  map[string]Drain
-	// drained holds what was reported about the drains in progress.
-	drained map[string]drainTold
-	// unwritten holds the events not yet recorded. The first sending of them are in the request
-	// requestID, which is retried until it gets a response.
+	// drained holds, by cluster, what has been reported about the end of each drain in progress.
+	drained map[string]drainReport
+	// unwritten holds the events that are not recorded yet. sending is how many of them, from the front, belong to the
+	// store request with the id requestID. That request is retried until it succeeds.
 	unwritten []model.Event
 	sending   int
 	requestID string
@@ -101,10 +102,10 @@ type run struct {
 func (c *Controller) Run(ctx context.Context, term uint64) {
 	r := &run{
 		Controller: c, term: term, known: newDeployments(c.deps.Store, c.cfg.StoreTimeout),
-		wake: make(chan struct{}, 1), loaded: make(chan struct{}), waiting: map[string]int{}, drained: map[string]drainTold{},
-		begun: time.Now(), inherited: map[string]beginning{},
+		wake: make(chan struct{}, 1), loaded: make(chan struct{}), waiting: map[string]int{}, drained: map[string]drainReport{},
+		begun: time.Now(), inherited: map[string]statusStart{},
 	}
-	defer c.figures.rest()
+	defer c.figures.reset()
 	unsubscribe := c.deps.Inventory.Subscribe(func(change inventory.Change) {
 		if matters(change) {
 			r.nudge()
@@ -127,7 +128,7 @@ func matters(change inventory.Change) bool {
 	if change.Before == nil || change.After == nil {
 		return true
 	}
-	// A drain may have been canceled and requested again meanwhile.
+	// If the document of a draining cluster has changed, the drain may have been canceled and requested again.
 	another := change.After.Spec.Draining && change.Before.Spec.ResourceVersion != change.After.Spec.ResourceVersion
 	return another || summarize(*change.Before) != summarize(*change.After)
 }
@@ -154,10 +155,10 @@ func (r *run) follow(ctx context.Context) {
 	}
 }
 
-// decideUntil decides whenever something changed or is due.
+// decideUntil runs a round of decisions whenever something has changed or a deadline is due, until ctx ends.
 func (r *run) decideUntil(ctx context.Context) {
 	for {
-		memory, err := r.recall(ctx)
+		memory, err := r.restoreMemory(ctx)
 		if err == nil {
 			r.memory = memory
 			break
@@ -197,26 +198,27 @@ func (r *run) decideUntil(ctx context.Context) {
 // decide runs one round: gather facts, decide, record events, act. It returns the latest time for
 // the next round, or zero to wait for the next change.
 func (r *run) decide(ctx context.Context) time.Time {
-	state, views := r.look()
+	state, views := r.gatherState()
 	state.RareProbes = r.deps.ProbesRarely != nil && r.deps.ProbesRarely()
 	d := r.cfg.Decide(state, time.Now())
 	// Record the events first, so that a user who sees a deployment move can find the reason.
-	events := r.tell(ctx, state, d, views)
-	ended, unclear := r.tellDrains(ctx, d, views)
+	events := r.decisionEvents(ctx, state, d, views)
+	ended, unclear := r.drainEvents(ctx, d, views)
 	r.record(ctx, append(events, ended...)...)
 	r.act(d)
 	r.figures.show(d)
 	r.memory, r.waiting, r.drains = d.Memory, d.Waiting, d.Drains
-	if look := time.Now().Add(drainLook); unclear && (d.Next.IsZero() || look.Before(d.Next)) {
+	if look := time.Now().Add(drainPollInterval); unclear && (d.NextRoundAt.IsZero() || look.Before(d.NextRoundAt)) {
 		return look
 	}
-	return d.Next
+	return d.NextRoundAt
 }
 
-// look gathers the facts.
-func (r *run) look() (State, map[string]inventory.ClusterView) {
+// gatherState collects the input of a decision from the inventory and the table of deployments. It also returns the
+// clusters by name.
+func (r *run) gatherState() (State, map[string]inventory.ClusterView) {
 	clusters := r.deps.Inventory.Clusters()
-	state := State{Clusters: make(map[string]Cluster, len(clusters)), Begun: r.begun, Memory: r.memory}
+	state := State{Clusters: make(map[string]Cluster, len(clusters)), WatchingSince: r.begun, Memory: r.memory}
 	views := make(map[string]inventory.ClusterView, len(clusters))
 	var troubled []string
 	for _, view := range clusters {
@@ -228,12 +230,13 @@ func (r *run) look() (State, map[string]inventory.ClusterView) {
 			troubled = append(troubled, view.Spec.Name)
 		}
 	}
-	state.Deployments, state.Placed = r.known.concerned(troubled)
+	state.Deployments, state.PlacedCount = r.known.concerned(troubled)
 	return state, views
 }
 
-// beginning is when a recorded status began, both by the recording node's clock and by ours.
-type beginning struct {
+// statusStart is when a cluster's recorded status began, both by the clock of the node that recorded it and by this
+// node's clock.
+type statusStart struct {
 	status   string
 	recorded time.Time
 	local    time.Time
@@ -248,14 +251,14 @@ func (r *run) since(view inventory.ClusterView) time.Time {
 	switch {
 	case view.Health.Since == nil:
 		return time.Time{}
-	case !view.Noted.IsZero():
+	case !view.StatusObservedAt.IsZero():
 		delete(r.inherited, name)
-		return view.Noted
+		return view.StatusObservedAt
 	}
 	known, exists := r.inherited[name]
 	if !exists || known.status != view.Health.Status || !known.recorded.Equal(*view.Health.Since) {
 		age := max(0, r.deps.Now().Sub(*view.Health.Since))
-		known = beginning{status: view.Health.Status, recorded: *view.Health.Since, local: time.Now().Add(-age)}
+		known = statusStart{status: view.Health.Status, recorded: *view.Health.Since, local: time.Now().Add(-age)}
 		r.inherited[name] = known
 	}
 	return known.local
@@ -264,12 +267,12 @@ func (r *run) since(view inventory.ClusterView) time.Time {
 // summarize reduces a cluster to the fields that decisions use.
 func summarize(view inventory.ClusterView) Cluster {
 	cluster := Cluster{
-		Status:   view.Health.Status,
-		Suspect:  view.Health.Status == model.ClusterDegraded && view.Health.Reason == model.ReasonProbeFailed,
-		Seen:     !view.Health.LastSeen.IsZero(),
-		Cordoned: view.Spec.Cordoned,
-		Draining: view.Spec.Draining,
-		Site:     model.IsSiteURL(view.Spec.BaseURL),
+		Status:      view.Health.Status,
+		Suspect:     view.Health.Status == model.ClusterDegraded && view.Health.Reason == model.ReasonProbeFailed,
+		HasAnswered: !view.Health.LastSeen.IsZero(),
+		Cordoned:    view.Spec.Cordoned,
+		Draining:    view.Spec.Draining,
+		Site:        model.IsSiteURL(view.Spec.BaseURL),
 	}
 	if view.Health.Since != nil {
 		cluster.Since = view.Health.Since.UTC()
@@ -284,13 +287,13 @@ func (r *run) act(d Decisions) {
 		r.deps.Mover.Readmit(place.Deployment, place.Cluster)
 	}
 	for _, e := range d.Evict {
-		if _, asked := r.memory.Asked[e.Place]; !asked {
+		if _, asked := r.memory.Requested[e.Place]; !asked {
 			r.count(e.Reason)
 		}
 		r.deps.Mover.Evict(e.Deployment, e.Cluster, e.Reason, e.Message)
 	}
 	for _, readmission := range d.Readmit {
-		if _, asked := r.memory.Asked[readmission.Place]; !asked {
+		if _, asked := r.memory.Requested[readmission.Place]; !asked {
 			r.figures.readmissions.Inc()
 		}
 		r.deps.Logger.Info("cluster may be used again", "deployment", readmission.Deployment,

@@ -229,7 +229,7 @@ func TestLostClusterIsLeftAfterTheToleration(t *testing.T) {
 		w.expect("after it", w.heard(), named("evict opted from c0: Failover"))
 		w.expect("events", w.events(), named("Warning cluster/c0 FailoverStarted"))
 		w.health("c0", model.ClusterHealthy)
-		w.pass(w.cfg.Recovery - time.Second)
+		w.pass(w.cfg.RecoveryPeriod - time.Second)
 		w.expect("while it must be stable", w.heard(), nil)
 		w.pass(2 * time.Second)
 		w.expect("once it is", w.heard(), named("readmit opted to c0"))

@@ -23,16 +23,16 @@ func (c Config) Decide(in State, now time.Time) Decisions {
 			r.out.Drains[name] = Drain{}
 		}
 		if cluster.Site || in.RareProbes {
-			r.cfg.Confirm = c.Confirm + c.SiteLag
+			r.cfg.MinLostTime = c.MinLostTime + c.SiteProbeLag
 		}
 	}
-	r.out.Memory.Asked = maps.Clone(in.Memory.Asked)
-	if r.out.Memory.Asked == nil {
-		r.out.Memory.Asked = map[Place]Ask{}
+	r.out.Memory.Requested = maps.Clone(in.Memory.Requested)
+	if r.out.Memory.Requested == nil {
+		r.out.Memory.Requested = map[Place]MoveRequest{}
 	}
-	r.judgeBrake()
+	r.updateBrake()
 	for _, d := range in.Deployments {
-		r.judge(d)
+		r.evaluate(d)
 	}
 	r.withdraw()
 	r.spend()
@@ -47,10 +47,10 @@ type round struct {
 	out Decisions
 	// leaving and returning are the moves that are due.
 	leaving, returning []move
-	// wanted holds the places in leaving.
+	// wanted is the set of places that appear in the list leaving.
 	wanted map[Place]bool
-	// hold means that the brake is on, or would be if the currently suspect clusters were lost.
-	hold bool
+	// evictionsBlocked means that the brake is on, or would be on if the currently suspect clusters were lost.
+	evictionsBlocked bool
 }
 
 // move is a due eviction or readmission.
@@ -61,19 +61,19 @@ type move struct {
 	due     time.Time
 }
 
-// minBrakeClusters is the minimum number of clusters for the brake to apply. With fewer, a
-// deployment in a lost cluster has at most one other place to go, and it is enough that the planner
-// keeps it in place if nothing fits.
+// minBrakeClusters is the minimum number of clusters for the brake to apply. With fewer clusters, a deployment in a
+// lost cluster has at most one other cluster to go to. It is then protection enough that the planner does not move a
+// deployment if no cluster fits.
 const minBrakeClusters = 3
 
-// judgeBrake applies the brake at once and releases it after the hold-off. Each returning cluster
-// restarts the hold-off: after an outage clusters return one by one, and the late ones must not be
-// emptied meanwhile.
-func (r *round) judgeBrake() {
+// updateBrake turns the brake on as soon as most clusters look lost, and releases it after BrakeHoldOff. Each returning
+// cluster restarts that wait: after an outage clusters return one by one, and the late ones must not be emptied
+// meanwhile.
+func (r *round) updateBrake() {
 	suspects := 0
 	for _, cluster := range r.in.Clusters {
 		switch {
-		case !cluster.Seen:
+		case !cluster.HasAnswered:
 			continue
 		case cluster.lost():
 			r.out.Lost++
@@ -96,16 +96,16 @@ func (r *round) judgeBrake() {
 		brake = Brake{}
 	}
 	if brake.On && !brake.ClearSince.IsZero() {
-		r.lookAgain(brake.ClearSince.Add(r.cfg.BrakeHoldOff))
+		r.scheduleRound(brake.ClearSince.Add(r.cfg.BrakeHoldOff))
 	}
 	r.out.Memory.Brake = brake
-	r.hold = brake.On || most(r.out.Lost+suspects)
+	r.evictionsBlocked = brake.On || most(r.out.Lost+suspects)
 }
 
-// judge finds out what is due for one deployment.
-func (r *round) judge(d Deployment) {
+// evaluate collects the evictions and readmissions that are due for one deployment.
+func (r *round) evaluate(d Deployment) {
 	for _, avoided := range d.Avoided {
-		r.judgeReturn(d, avoided)
+		r.evaluateReturn(d, avoided)
 	}
 	for _, name := range d.Placed {
 		place := Place{d.Key, name}
@@ -114,19 +114,19 @@ func (r *round) judge(d Deployment) {
 		}
 		// If a cluster was removed, the planner itself moves the deployment away.
 		if cluster, exists := r.in.Clusters[name]; exists {
-			r.judgeStay(d, place, cluster)
+			r.evaluateEviction(d, place, cluster)
 		}
 	}
 }
 
-// judgeStay finds out whether a deployment must leave a cluster.
-func (r *round) judgeStay(d Deployment, place Place, cluster Cluster) {
+// evaluateEviction decides whether a deployment must leave a cluster.
+func (r *round) evaluateEviction(d Deployment, place Place, cluster Cluster) {
 	m := move{place: place}
 	switch {
 	case cluster.Draining:
 		r.noteDrain(d, place)
 		m.reason, m.message, m.due = model.AvoidDrain, fmt.Sprintf("cluster %s is being drained", place.Cluster), r.now
-		if r.hold && cluster.Status != model.ClusterHealthy {
+		if r.evictionsBlocked && cluster.Status != model.ClusterHealthy {
 			r.out.Held++
 			return
 		}
@@ -138,10 +138,10 @@ func (r *round) judgeStay(d Deployment, place Place, cluster Cluster) {
 		m.reason, m.due = model.AvoidFailover, later(cluster.Since.Add(toleration), r.confirmed(cluster))
 		m.message = fmt.Sprintf("cluster %s has been unhealthy for longer than %v", place.Cluster, toleration)
 		if r.now.Before(m.due) {
-			r.lookAgain(m.due)
+			r.scheduleRound(m.due)
 			return
 		}
-		if r.hold {
+		if r.evictionsBlocked {
 			r.out.Held++
 			return
 		}
@@ -152,12 +152,13 @@ func (r *round) judgeStay(d Deployment, place Place, cluster Cluster) {
 	r.leaving = append(r.leaving, m)
 }
 
-// noteDrain counts a deployment that has a place in a draining cluster. It counts as staying if it
-// was asked to leave, the dispatcher had time to respond, and no other cluster is eligible.
+// noteDrain adds a deployment in a draining cluster to the progress of the drain. The deployment counts as staying if
+// it was asked to leave, the dispatcher had time to respond, and no other cluster is eligible. Otherwise it counts as
+// leaving.
 func (r *round) noteDrain(d Deployment, place Place) {
 	drain := r.out.Drains[place.Cluster]
-	ask, asked := r.in.Memory.Asked[place]
-	answered := asked && !ask.Back && (ask.Again || !r.now.Before(ask.At.Add(r.cfg.patience(ask))))
+	ask, asked := r.in.Memory.Requested[place]
+	answered := asked && !ask.IsReadmission && (ask.IsRetry || !r.now.Before(ask.At.Add(r.cfg.responseTimeout(ask))))
 	if answered && d.Stranded {
 		at, _ := slices.BinarySearch(drain.Staying, d.Key)
 		drain.Staying = slices.Insert(drain.Staying, at, d.Key)
@@ -170,7 +171,7 @@ func (r *round) noteDrain(d Deployment, place Place) {
 // confirmed returns when this leader will itself have seen a cluster's status for long enough, if
 // the status does not change.
 func (r *round) confirmed(cluster Cluster) time.Time {
-	return later(cluster.Since.Add(r.cfg.Confirm), r.in.Begun.Add(r.cfg.Relook))
+	return later(cluster.Since.Add(r.cfg.MinLostTime), r.in.WatchingSince.Add(r.cfg.NewLeaderDelay))
 }
 
 func later(a, b time.Time) time.Time {
@@ -180,8 +181,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// judgeReturn decides whether a deployment may return to a cluster that it left.
-func (r *round) judgeReturn(d Deployment, avoided model.AvoidedCluster) {
+// evaluateReturn decides whether a deployment may return to a cluster that it left.
+func (r *round) evaluateReturn(d Deployment, avoided model.AvoidedCluster) {
 	m := move{place: Place{d.Key, avoided.Cluster}, reason: avoided.Reason, due: r.now}
 	cluster, exists := r.in.Clusters[avoided.Cluster]
 	switch {
@@ -194,10 +195,10 @@ func (r *round) judgeReturn(d Deployment, avoided model.AvoidedCluster) {
 	case cluster.Status != model.ClusterHealthy:
 		return
 	default:
-		m.due = later(cluster.Since.Add(r.cfg.Recovery), r.in.Begun.Add(r.cfg.Relook))
-		m.message = fmt.Sprintf("cluster %s has been healthy for %v", avoided.Cluster, r.cfg.Recovery)
+		m.due = later(cluster.Since.Add(r.cfg.RecoveryPeriod), r.in.WatchingSince.Add(r.cfg.NewLeaderDelay))
+		m.message = fmt.Sprintf("cluster %s has been healthy for %v", avoided.Cluster, r.cfg.RecoveryPeriod)
 		if r.now.Before(m.due) {
-			r.lookAgain(m.due)
+			r.scheduleRound(m.due)
 			return
 		}
 	}
@@ -217,20 +218,20 @@ func (r *round) withdraw() {
 			avoided[Place{d.Key, a.Cluster}] = true
 		}
 	}
-	for place, ask := range r.out.Memory.Asked {
+	for place, ask := range r.out.Memory.Requested {
 		switch {
-		case ask.Back && !avoided[place], !ask.Back && avoided[place]:
-			delete(r.out.Memory.Asked, place) // done
-		case !ask.Back && !r.wanted[place]:
-			delete(r.out.Memory.Asked, place)
+		case ask.IsReadmission && !avoided[place], !ask.IsReadmission && avoided[place]:
+			delete(r.out.Memory.Requested, place) // done
+		case !ask.IsReadmission && !r.wanted[place]:
+			delete(r.out.Memory.Requested, place)
 			r.out.Withdraw = append(r.out.Withdraw, place)
 		}
 	}
 	slices.SortFunc(r.out.Withdraw, comparePlaces)
 }
 
-// spend makes as many of the due moves as the budget allows: first evictions, then readmissions,
-// then retries of moves that the dispatcher could not make earlier.
+// spend requests as many of the due moves as the rate limit (Budget) allows: first evictions, then readmissions, then
+// retries of moves that the dispatcher could not make earlier.
 func (r *round) spend() {
 	budget := r.refill()
 	spent := func(m move, back bool) bool {
@@ -238,10 +239,10 @@ func (r *round) spend() {
 			return false
 		}
 		budget.Moves--
-		_, again := r.out.Memory.Asked[m.place]
-		ask := Ask{At: r.now, Back: back, Again: again}
-		r.out.Memory.Asked[m.place] = ask
-		r.lookAgain(r.now.Add(r.cfg.patience(ask)))
+		_, again := r.out.Memory.Requested[m.place]
+		ask := MoveRequest{At: r.now, IsReadmission: back, IsRetry: again}
+		r.out.Memory.Requested[m.place] = ask
+		r.scheduleRound(r.now.Add(r.cfg.responseTimeout(ask)))
 		if back {
 			r.out.Readmit = append(r.out.Readmit, Readmission{m.place, m.message})
 		} else {
@@ -261,7 +262,7 @@ func (r *round) spend() {
 		}
 	}
 	if short {
-		r.lookAgain(r.now.Add(time.Duration((1 - budget.Moves) / r.cfg.rate() * float64(time.Second))))
+		r.scheduleRound(r.now.Add(time.Duration((1 - budget.Moves) / r.cfg.rate() * float64(time.Second))))
 	}
 	r.out.Memory.Budget = budget
 }
@@ -273,34 +274,34 @@ func (r *round) split(moves []move) (first, again []move) {
 		return cmp.Or(a.due.Compare(b.due), comparePlaces(a.place, b.place))
 	})
 	for _, m := range moves {
-		ask, asked := r.in.Memory.Asked[m.place]
-		if _, still := r.out.Memory.Asked[m.place]; !asked || !still {
+		ask, asked := r.in.Memory.Requested[m.place]
+		if _, still := r.out.Memory.Requested[m.place]; !asked || !still {
 			first = append(first, m)
 			continue
 		}
-		if due := ask.At.Add(r.cfg.patience(ask)); r.now.Before(due) {
-			r.lookAgain(due)
+		if due := ask.At.Add(r.cfg.responseTimeout(ask)); r.now.Before(due) {
+			r.scheduleRound(due)
 			continue
 		}
 		again = append(again, m)
 	}
 	// The oldest request goes first, so that every move gets its turn.
 	slices.SortStableFunc(again, func(a, b move) int {
-		return r.in.Memory.Asked[a.place].At.Compare(r.in.Memory.Asked[b.place].At)
+		return r.in.Memory.Requested[a.place].At.Compare(r.in.Memory.Requested[b.place].At)
 	})
 	return first, again
 }
 
-// firstPatience is how long to wait for the result of a first request.
-const firstPatience = 2 * time.Second
+// firstResponseTimeout is how long to wait for the result of a first request.
+const firstResponseTimeout = 2 * time.Second
 
-// patience returns how long to wait for the result of a request. The first wait is short, because
+// responseTimeout returns how long to wait for the result of a request. The first wait is short, because
 // the dispatcher may have started a moment after us and missed the request.
-func (c Config) patience(ask Ask) time.Duration {
-	if ask.Again {
+func (c Config) responseTimeout(ask MoveRequest) time.Duration {
+	if ask.IsRetry {
 		return c.RetryInterval
 	}
-	return min(firstPatience, c.RetryInterval)
+	return min(firstResponseTimeout, c.RetryInterval)
 }
 
 // rate returns how many moves are added to the budget per second.
@@ -312,7 +313,7 @@ func (c Config) burst(placed int) float64 {
 }
 
 func (r *round) refill() Budget {
-	full, budget := r.cfg.burst(r.in.Placed), r.in.Memory.Budget
+	full, budget := r.cfg.burst(r.in.PlacedCount), r.in.Memory.Budget
 	if budget.At.IsZero() {
 		return Budget{Moves: full, At: r.now}
 	}
@@ -324,10 +325,10 @@ func (r *round) refill() Budget {
 	return budget
 }
 
-// lookAgain schedules another round for the given time.
-func (r *round) lookAgain(at time.Time) {
-	if r.out.Next.IsZero() || at.Before(r.out.Next) {
-		r.out.Next = at
+// scheduleRound schedules another round for the given time.
+func (r *round) scheduleRound(at time.Time) {
+	if r.out.NextRoundAt.IsZero() || at.Before(r.out.NextRoundAt) {
+		r.out.NextRoundAt = at
 	}
 }
 

@@ -17,7 +17,7 @@ var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 func ago(d time.Duration) time.Time { return noon.Add(-d) }
 
 func cluster(status string, since time.Time) Cluster {
-	return Cluster{Status: status, Since: since, Seen: true}
+	return Cluster{Status: status, Since: since, HasAnswered: true}
 }
 
 func healthy() Cluster                 { return cluster(model.ClusterHealthy, ago(time.Hour)) }
@@ -149,15 +149,15 @@ func TestEvict(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			got := config().Decide(State{Clusters: tt.clusters, Deployments: []Deployment{tt.deployment}, Placed: plenty}, noon)
+			got := config().Decide(State{Clusters: tt.clusters, Deployments: []Deployment{tt.deployment}, PlacedCount: plenty}, noon)
 			if diff := cmp.Diff(evicted(got), tt.want); diff != "" {
 				t.Errorf("evictions: got -, want +\n%s", diff)
 			}
 			if len(tt.want) > 0 {
-				tt.next = noon.Add(firstPatience) // whether it was heard
+				tt.next = noon.Add(firstResponseTimeout) // whether it was heard
 			}
-			if !got.Next.Equal(tt.next) {
-				t.Errorf("next look: got %v, want %v", got.Next, tt.next)
+			if !got.NextRoundAt.Equal(tt.next) {
+				t.Errorf("next look: got %v, want %v", got.NextRoundAt, tt.next)
 			}
 		})
 	}
@@ -228,7 +228,7 @@ func TestBrake(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			got := config().Decide(State{Clusters: tt.clusters, Deployments: []Deployment{opted("x", "c0")}, Placed: plenty}, noon)
+			got := config().Decide(State{Clusters: tt.clusters, Deployments: []Deployment{opted("x", "c0")}, PlacedCount: plenty}, noon)
 			if got.Memory.Brake.On != tt.want {
 				t.Errorf("brake: got %v, want %v", got.Memory.Brake.On, tt.want)
 			}
@@ -249,27 +249,27 @@ func TestBrakeIsReleasedAfterTheHoldOff(t *testing.T) {
 	t.Parallel()
 	cfg := config()
 	decide := func(m Memory, lost int, at time.Time) Decisions {
-		return cfg.Decide(State{Clusters: ten(lost, time.Hour), Deployments: []Deployment{opted("x", "c0")}, Placed: plenty, Memory: m}, at)
+		return cfg.Decide(State{Clusters: ten(lost, time.Hour), Deployments: []Deployment{opted("x", "c0")}, PlacedCount: plenty, Memory: m}, at)
 	}
 	braked := decide(Memory{}, 6, noon)
-	if !braked.Memory.Brake.On || !braked.Next.IsZero() {
+	if !braked.Memory.Brake.On || !braked.NextRoundAt.IsZero() {
 		t.Fatalf("got %+v, want the brake on and nothing due", braked)
 	}
 	clear := decide(braked.Memory, 2, noon.Add(time.Second))
-	if want := noon.Add(time.Second + cfg.BrakeHoldOff); !clear.Memory.Brake.On || !clear.Next.Equal(want) || len(clear.Evict) > 0 {
-		t.Errorf("once clear: got on %v, next %v, evictions %v, want on until %v", clear.Memory.Brake.On, clear.Next, clear.Evict, want)
+	if want := noon.Add(time.Second + cfg.BrakeHoldOff); !clear.Memory.Brake.On || !clear.NextRoundAt.Equal(want) || len(clear.Evict) > 0 {
+		t.Errorf("once clear: got on %v, next %v, evictions %v, want on until %v", clear.Memory.Brake.On, clear.NextRoundAt, clear.Evict, want)
 	}
 	again := decide(clear.Memory, 6, noon.Add(30*time.Second))
 	if !again.Memory.Brake.On || !again.Memory.Brake.ClearSince.IsZero() {
 		t.Errorf("lost again within the hold-off: got %+v, want the hold-off to begin anew", again.Memory.Brake)
 	}
 	returning := decide(clear.Memory, 1, noon.Add(30*time.Second))
-	if want := noon.Add(30*time.Second + cfg.BrakeHoldOff); !returning.Next.Equal(want) {
-		t.Errorf("another one returns: got the end at %v, want the hold-off to begin anew, until %v", returning.Next, want)
+	if want := noon.Add(30*time.Second + cfg.BrakeHoldOff); !returning.NextRoundAt.Equal(want) {
+		t.Errorf("another one returns: got the end at %v, want the hold-off to begin anew, until %v", returning.NextRoundAt, want)
 	}
 	worse := decide(clear.Memory, 3, noon.Add(30*time.Second))
-	if want := noon.Add(time.Second + cfg.BrakeHoldOff); !worse.Next.Equal(want) {
-		t.Errorf("another one is lost: got the end at %v, want it to stay at %v", worse.Next, want)
+	if want := noon.Add(time.Second + cfg.BrakeHoldOff); !worse.NextRoundAt.Equal(want) {
+		t.Errorf("another one is lost: got the end at %v, want it to stay at %v", worse.NextRoundAt, want)
 	}
 	released := decide(clear.Memory, 2, noon.Add(time.Second+cfg.BrakeHoldOff))
 	if released.Memory.Brake.On || len(released.Evict) != 1 {
@@ -285,7 +285,7 @@ func TestDrainAndBrake(t *testing.T) {
 	clusters["c0"] = with(clusters["c0"], func(c *Cluster) { c.Draining = true })
 	clusters["c9"] = with(clusters["c9"], func(c *Cluster) { c.Draining = true })
 	got := config().Decide(State{
-		Clusters: clusters, Deployments: []Deployment{opted("lost", "c0"), opted("well", "c9")}, Placed: plenty,
+		Clusters: clusters, Deployments: []Deployment{opted("lost", "c0"), opted("well", "c9")}, PlacedCount: plenty,
 	}, noon)
 	if diff := cmp.Diff(evicted(got), named("well from c9: Drain")); diff != "" {
 		t.Errorf("only the healthy drained cluster is left while the brake is on: got -, want +\n%s", diff)
@@ -297,7 +297,7 @@ func TestDrainAndBrake(t *testing.T) {
 func TestConfirm(t *testing.T) {
 	t.Parallel()
 	cfg := config()
-	cfg.Confirm, cfg.Relook, cfg.SiteLag = 30*time.Second, 40*time.Second, 13*time.Second
+	cfg.MinLostTime, cfg.NewLeaderDelay, cfg.SiteProbeLag = 30*time.Second, 40*time.Second, 13*time.Second
 	zero := time.Duration(0)
 	atOnce := Deployment{Key: "x", Failover: true, Toleration: &zero, Placed: named("a")}
 	tests := []struct {
@@ -309,25 +309,25 @@ func TestConfirm(t *testing.T) {
 		next       time.Duration
 	}{
 		{"no toleration: clusters lost at the same moment must show first", time.Hour, four(map[string]Cluster{"a": dead(20 * time.Second)}), atOnce, nil, 10 * time.Second},
-		{"no toleration, once they would have", time.Hour, four(map[string]Cluster{"a": dead(30 * time.Second)}), atOnce, named("x from a: Failover"), firstPatience},
+		{"no toleration, once they would have", time.Hour, four(map[string]Cluster{"a": dead(30 * time.Second)}), atOnce, named("x from a: Failover"), firstResponseTimeout},
 		{"a site that was lost at the same moment shows later", time.Hour, four(map[string]Cluster{"a": dead(30 * time.Second), "b": with(healthy(), func(c *Cluster) { c.Site = true })}), atOnce, nil, 13 * time.Second},
-		{"a longer toleration is no longer for it", time.Hour, four(map[string]Cluster{"a": dead(5 * time.Minute)}), opted("x", "a"), named("x from a: Failover"), firstPatience},
+		{"a longer toleration is no longer for it", time.Hour, four(map[string]Cluster{"a": dead(5 * time.Minute)}), opted("x", "a"), named("x from a: Failover"), firstResponseTimeout},
 		{"a new leader looks again before it believes a record", 30 * time.Second, four(map[string]Cluster{"a": dead(time.Hour)}), opted("x", "a"), nil, 10 * time.Second},
-		{"a new leader that has looked", 40 * time.Second, four(map[string]Cluster{"a": dead(time.Hour)}), opted("x", "a"), named("x from a: Failover"), firstPatience},
+		{"a new leader that has looked", 40 * time.Second, four(map[string]Cluster{"a": dead(time.Hour)}), opted("x", "a"), named("x from a: Failover"), firstResponseTimeout},
 		{"a new leader looks again before anybody returns", 30 * time.Second, four(map[string]Cluster{"a": healthy()}), avoiding("x", "a", model.AvoidFailover, "b"), nil, 10 * time.Second},
-		{"a drained cluster is left without", 0, four(map[string]Cluster{"a": with(healthy(), func(c *Cluster) { c.Draining = true })}), atOnce, named("x from a: Drain"), firstPatience},
+		{"a drained cluster is left without", 0, four(map[string]Cluster{"a": with(healthy(), func(c *Cluster) { c.Draining = true })}), atOnce, named("x from a: Drain"), firstResponseTimeout},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			got := cfg.Decide(State{
-				Clusters: tt.clusters, Deployments: []Deployment{tt.deployment}, Placed: plenty, Begun: noon.Add(-tt.begun),
+				Clusters: tt.clusters, Deployments: []Deployment{tt.deployment}, PlacedCount: plenty, WatchingSince: noon.Add(-tt.begun),
 			}, noon)
 			if diff := cmp.Diff(evicted(got), tt.want); diff != "" || len(got.Readmit) > 0 {
 				t.Errorf("got readmissions %v, evictions: got -, want +\n%s", got.Readmit, diff)
 			}
-			if want := noon.Add(tt.next); !got.Next.Equal(want) {
-				t.Errorf("next look: got %v, want %v", got.Next, want)
+			if want := noon.Add(tt.next); !got.NextRoundAt.Equal(want) {
+				t.Errorf("next look: got %v, want %v", got.NextRoundAt, want)
 			}
 		})
 	}
@@ -337,13 +337,13 @@ func TestConfirm(t *testing.T) {
 func TestRareProbesDelayAMove(t *testing.T) {
 	t.Parallel()
 	cfg := config()
-	cfg.Confirm, cfg.SiteLag = 30*time.Second, 13*time.Second
+	cfg.MinLostTime, cfg.SiteProbeLag = 30*time.Second, 13*time.Second
 	got := cfg.Decide(State{
-		Clusters: four(map[string]Cluster{"a": dead(30 * time.Second)}), Placed: plenty, Begun: noon.Add(-time.Hour), RareProbes: true,
+		Clusters: four(map[string]Cluster{"a": dead(30 * time.Second)}), PlacedCount: plenty, WatchingSince: noon.Add(-time.Hour), RareProbes: true,
 		Deployments: []Deployment{{Key: "x", Failover: true, Toleration: new(time.Duration(0)), Placed: named("a")}},
 	}, noon)
-	if want := noon.Add(cfg.SiteLag); len(got.Evict) > 0 || !got.Next.Equal(want) {
-		t.Errorf("got evictions %v and the next look at %v, want none and %v", got.Evict, got.Next, want)
+	if want := noon.Add(cfg.SiteProbeLag); len(got.Evict) > 0 || !got.NextRoundAt.Equal(want) {
+		t.Errorf("got evictions %v and the next look at %v, want none and %v", got.Evict, got.NextRoundAt, want)
 	}
 }
 
@@ -384,16 +384,16 @@ func TestReadmit(t *testing.T) {
 				clusters["a"] = *tt.cluster
 			}
 			got := config().Decide(State{
-				Clusters: clusters, Deployments: []Deployment{avoiding("x", "a", tt.reason, "b")}, Placed: plenty,
+				Clusters: clusters, Deployments: []Deployment{avoiding("x", "a", tt.reason, "b")}, PlacedCount: plenty,
 			}, noon)
 			if diff := cmp.Diff(readmitted(got), tt.want); diff != "" {
 				t.Errorf("readmissions: got -, want +\n%s", diff)
 			}
 			if len(tt.want) > 0 {
-				tt.next = noon.Add(firstPatience) // whether it was heard
+				tt.next = noon.Add(firstResponseTimeout) // whether it was heard
 			}
-			if !got.Next.Equal(tt.next) {
-				t.Errorf("next look: got %v, want %v", got.Next, tt.next)
+			if !got.NextRoundAt.Equal(tt.next) {
+				t.Errorf("next look: got %v, want %v", got.NextRoundAt, tt.next)
 			}
 		})
 	}
@@ -413,7 +413,7 @@ func lost(count int) []Deployment {
 func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig() // 100 a minute
-	state := State{Clusters: ten(1, time.Hour), Deployments: lost(300), Placed: 300}
+	state := State{Clusters: ten(1, time.Hour), Deployments: lost(300), PlacedCount: 300}
 	at, total := noon, 0
 	for round := range 4 {
 		d := cfg.Decide(state, at)
@@ -424,10 +424,10 @@ func TestRateLimit(t *testing.T) {
 		if want := 300; d.Waiting["c0"] != want {
 			t.Errorf("round %d: got %d waiting, want %d", round, d.Waiting["c0"], want)
 		}
-		if step := d.Next.Sub(at); step <= 0 || step > 600*time.Millisecond {
+		if step := d.NextRoundAt.Sub(at); step <= 0 || step > 600*time.Millisecond {
 			t.Fatalf("round %d: got the next look after %v, want it when the next move is due", round, step)
 		}
-		state.Memory, at = d.Memory, d.Next
+		state.Memory, at = d.Memory, d.NextRoundAt
 	}
 	// A minute later another hundred could go, but no more than the burst at once.
 	if d := cfg.Decide(state, at.Add(time.Minute)); len(d.Evict) != 30 {
@@ -439,7 +439,7 @@ func TestBurst(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
 	for placed, want := range map[int]int{0: 1, 1: 1, 10: 1, 11: 2, 300: 30, 10_000: 100} {
-		if got := cfg.Decide(State{Clusters: ten(1, time.Hour), Deployments: lost(1000), Placed: placed}, noon); len(got.Evict) != want {
+		if got := cfg.Decide(State{Clusters: ten(1, time.Hour), Deployments: lost(1000), PlacedCount: placed}, noon); len(got.Evict) != want {
 			t.Errorf("%d placed: got a burst of %d, want %d", placed, len(got.Evict), want)
 		}
 	}
@@ -451,7 +451,7 @@ func TestLongestLostLeavesFirst(t *testing.T) {
 	cfg.MaxEvictionsPerMinute = 2
 	clusters := four(map[string]Cluster{"a": dead(10 * time.Minute), "b": dead(20 * time.Minute)})
 	got := cfg.Decide(State{
-		Clusters: clusters, Deployments: []Deployment{opted("x", "a"), opted("y", "b"), opted("z", "a")}, Placed: plenty,
+		Clusters: clusters, Deployments: []Deployment{opted("x", "a"), opted("y", "b"), opted("z", "a")}, PlacedCount: plenty,
 	}, noon)
 	if diff := cmp.Diff(evicted(got), named("y from b: Failover", "x from a: Failover")); diff != "" {
 		t.Errorf("got -, want +\n%s", diff)
@@ -463,23 +463,23 @@ func TestLongestLostLeavesFirst(t *testing.T) {
 func TestNoFitMeansKeep(t *testing.T) {
 	t.Parallel()
 	cfg := config()
-	state := State{Clusters: ten(1, time.Hour), Deployments: lost(2), Placed: plenty}
+	state := State{Clusters: ten(1, time.Hour), Deployments: lost(2), PlacedCount: plenty}
 	first := cfg.Decide(state, noon)
 	if len(first.Evict) != 2 {
 		t.Fatalf("got %d evictions, want 2", len(first.Evict))
 	}
 	state.Memory = first.Memory
 	soon := cfg.Decide(state, noon.Add(time.Second))
-	if len(soon.Evict) != 0 || len(soon.Withdraw) != 0 || !soon.Next.Equal(noon.Add(firstPatience)) {
+	if len(soon.Evict) != 0 || len(soon.Withdraw) != 0 || !soon.NextRoundAt.Equal(noon.Add(firstResponseTimeout)) {
 		t.Errorf("a second later: got %+v, want nothing until the retry", soon)
 	}
-	at := noon.Add(firstPatience)
+	at := noon.Add(firstResponseTimeout)
 	second := cfg.Decide(state, at)
 	if len(second.Evict) != 2 {
 		t.Fatalf("got %d evictions, want both asked for again: the dispatcher may not have heard", len(second.Evict))
 	}
 	state.Memory = second.Memory
-	if later := cfg.Decide(state, at.Add(firstPatience)); len(later.Evict) != 0 || !later.Next.Equal(at.Add(cfg.RetryInterval)) {
+	if later := cfg.Decide(state, at.Add(firstResponseTimeout)); len(later.Evict) != 0 || !later.NextRoundAt.Equal(at.Add(cfg.RetryInterval)) {
 		t.Errorf("after the second time: got %+v, want nothing until the retry interval is over", later)
 	}
 	state.Deployments = append(state.Deployments, opted("new", "c0"))
@@ -494,11 +494,11 @@ func TestNoFitMeansKeep(t *testing.T) {
 func TestAskedMovesEndWhenTheyAreRecorded(t *testing.T) {
 	t.Parallel()
 	cfg := config()
-	asked := cfg.Decide(State{Clusters: ten(1, time.Hour), Deployments: lost(1), Placed: plenty}, noon)
+	asked := cfg.Decide(State{Clusters: ten(1, time.Hour), Deployments: lost(1), PlacedCount: plenty}, noon)
 	moved := cfg.Decide(State{
-		Clusters: ten(1, time.Hour), Deployments: []Deployment{avoiding("d000", "c0", model.AvoidFailover, "c5")}, Placed: plenty, Memory: asked.Memory,
+		Clusters: ten(1, time.Hour), Deployments: []Deployment{avoiding("d000", "c0", model.AvoidFailover, "c5")}, PlacedCount: plenty, Memory: asked.Memory,
 	}, noon.Add(time.Second))
-	if len(moved.Memory.Asked) != 0 || len(moved.Withdraw) != 0 || len(moved.Waiting) != 0 || !moved.Next.IsZero() {
+	if len(moved.Memory.Requested) != 0 || len(moved.Withdraw) != 0 || len(moved.Waiting) != 0 || !moved.NextRoundAt.IsZero() {
 		t.Errorf("got %+v, want nothing left to do", moved)
 	}
 }
@@ -520,7 +520,7 @@ func TestQueuedEvictionsAreDropped(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			cfg := config()
-			state := State{Clusters: ten(1, time.Hour), Deployments: lost(1), Placed: plenty}
+			state := State{Clusters: ten(1, time.Hour), Deployments: lost(1), PlacedCount: plenty}
 			asked := cfg.Decide(state, noon)
 			if len(asked.Evict) != 1 {
 				t.Fatalf("got %d evictions, want 1", len(asked.Evict))
@@ -531,7 +531,7 @@ func TestQueuedEvictionsAreDropped(t *testing.T) {
 			if diff := cmp.Diff(got.Withdraw, []Place{{"d000", "c0"}}); diff != "" {
 				t.Errorf("withdrawn: got -, want +\n%s", diff)
 			}
-			if len(got.Memory.Asked) != 0 || len(got.Evict) != 0 {
+			if len(got.Memory.Requested) != 0 || len(got.Evict) != 0 {
 				t.Errorf("got %+v, want nothing asked for", got)
 			}
 		})
@@ -546,10 +546,10 @@ func TestReturnsShareTheBudget(t *testing.T) {
 	got := cfg.Decide(State{
 		Clusters:    four(map[string]Cluster{"a": dead(time.Hour)}),
 		Deployments: []Deployment{avoiding("x", "b", model.AvoidFailover, "c"), avoiding("y", "b", model.AvoidFailover, "c"), opted("z", "a")},
-		Placed:      plenty,
+		PlacedCount: plenty,
 	}, noon)
-	if len(got.Evict) != 1 || len(got.Readmit) != 1 || got.Next.IsZero() {
-		t.Errorf("got %d evictions, %d readmissions, next %v, want one of each and another look", len(got.Evict), len(got.Readmit), got.Next)
+	if len(got.Evict) != 1 || len(got.Readmit) != 1 || got.NextRoundAt.IsZero() {
+		t.Errorf("got %d evictions, %d readmissions, next %v, want one of each and another look", len(got.Evict), len(got.Readmit), got.NextRoundAt)
 	}
 }
 
@@ -558,14 +558,14 @@ func TestReturnsShareTheBudget(t *testing.T) {
 func TestDecideIsPure(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
-	state := State{Clusters: ten(2, time.Hour), Deployments: lost(50), Placed: 100, Memory: Memory{Asked: map[Place]Ask{{"d007", "c0"}: {At: ago(time.Hour)}}}}
+	state := State{Clusters: ten(2, time.Hour), Deployments: lost(50), PlacedCount: 100, Memory: Memory{Requested: map[Place]MoveRequest{{"d007", "c0"}: {At: ago(time.Hour)}}}}
 	first := cfg.Decide(state, noon)
 	slices.Reverse(state.Deployments)
 	if diff := cmp.Diff(cfg.Decide(state, noon), first); diff != "" {
 		t.Errorf("the order of deployments changed the decisions: got -, want +\n%s", diff)
 	}
-	if len(state.Memory.Asked) != 1 {
-		t.Errorf("the input was changed: %v", state.Memory.Asked)
+	if len(state.Memory.Requested) != 1 {
+		t.Errorf("the input was changed: %v", state.Memory.Requested)
 	}
 }
 
@@ -576,7 +576,7 @@ func BenchmarkDecide(b *testing.B) {
 		clusters[fmt.Sprintf("c%d", n)] = healthy()
 	}
 	clusters["c0"] = dead(time.Hour)
-	state := State{Clusters: clusters, Deployments: lost(1000), Placed: plenty}
+	state := State{Clusters: clusters, Deployments: lost(1000), PlacedCount: plenty}
 	for b.Loop() {
 		cfg.Decide(state, noon)
 	}

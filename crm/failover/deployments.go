@@ -17,7 +17,7 @@ type deployments struct {
 	store   Store
 	timeout time.Duration
 
-	// mu guards what follows.
+	// mu guards the fields below.
 	mu    sync.Mutex
 	table *table
 	// troubled means that the last call of concerned named a cluster or returned a deployment.
@@ -103,8 +103,8 @@ func (d *deployments) load(ctx context.Context) error {
 	return nil
 }
 
-// noteAll applies changes. They don't matter while all clusters are well and none is avoided, and a
-// round would only walk through the fleet.
+// noteAll applies change events to the table, and reports whether a new round of decisions is needed. None is needed
+// while no cluster is unhealthy, draining or avoided; a round would then iterate over all clusters for nothing.
 func (d *deployments) noteAll(events []storage.Event) (matters bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -201,8 +201,9 @@ func (t *table) replace(next Deployment) {
 	}
 }
 
-// concerned returns the deployments that have a place in one of clusters or avoid any cluster. The
-// list is unordered and must not be modified. placed counts all deployments that have a place.
+// concerned returns the deployments that need a decision: those that are placed in one of the given clusters, and those
+// that have had to leave any cluster. The list is unordered and must not be modified. placed counts all deployments
+// that are placed somewhere.
 func (d *deployments) concerned(clusters []string) (list []Deployment, placed int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -11,21 +11,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// drainLook is the poll interval for a drain that only waits for units to be removed. This package
+// drainPollInterval is the poll interval for a drain that only waits for units to be removed. This package
 // gets no notification of their removal.
-const drainLook = 2 * time.Second
+const drainPollInterval = 2 * time.Second
 
-// drainTold is what was reported about the end of a drain, for one version of the cluster's
+// drainReport is what was reported about the end of a drain, for one version of the cluster's
 // document. The message is empty if nothing was reported.
-type drainTold struct {
+type drainReport struct {
 	version uint64
 	message string
 }
 
-// tellDrains returns events for finished drains. unclear means that a drain may finish without a
+// drainEvents returns events for finished drains. unclear means that a drain may finish without a
 // notification, so it must be checked again.
-func (r *run) tellDrains(ctx context.Context, d Decisions, views map[string]inventory.ClusterView) (events []model.Event, unclear bool) {
-	maps.DeleteFunc(r.drained, func(name string, _ drainTold) bool {
+func (r *run) drainEvents(ctx context.Context, d Decisions, views map[string]inventory.ClusterView) (events []model.Event, unclear bool) {
+	maps.DeleteFunc(r.drained, func(name string, _ drainReport) bool {
 		_, on := d.Drains[name]
 		return !on
 	})
@@ -34,7 +34,7 @@ func (r *run) tellDrains(ctx context.Context, d Decisions, views map[string]inve
 		if drain.Leaving > 0 {
 			continue
 		}
-		told, known := r.toldOfDrain(ctx, views[name])
+		told, known := r.lastDrainReport(ctx, views[name])
 		going := slices.ContainsFunc(r.deps.Inventory.DeploymentsOn(name), func(key string) bool {
 			_, stays := slices.BinarySearch(drain.Staying, key)
 			return !stays
@@ -44,8 +44,8 @@ func (r *run) tellDrains(ctx context.Context, d Decisions, views map[string]inve
 		case !known:
 			unclear = true
 		case told.message == message, told.message != "" && len(drain.Staying) > 0:
-			// Deployments that stay are reported once. Another event follows only if they all leave
-			// after all.
+			// The deployments that can't leave are reported only once. A second event follows only if all of them do
+			// leave later.
 		case going:
 			unclear = true
 		default:
@@ -65,16 +65,16 @@ func drainMessage(cluster string, staying []string) string {
 		model.Counted(len(staying), "deployment"), cluster, model.NameList(staying))
 }
 
-// toldOfDrain returns what this or an earlier leader reported about the end of the current drain,
+// lastDrainReport returns what this or an earlier leader reported about the end of the current drain,
 // ignoring events from before it began. It reads the events again if the cluster's document has
 // changed, since this may be a new drain.
-func (r *run) toldOfDrain(ctx context.Context, view inventory.ClusterView) (told drainTold, known bool) {
+func (r *run) lastDrainReport(ctx context.Context, view inventory.ClusterView) (told drainReport, known bool) {
 	name, version := view.Spec.Name, view.Spec.ResourceVersion
 	if told, known = r.drained[name]; known && told.version == version {
 		return told, true
 	}
 	if slices.ContainsFunc(r.unwritten, func(e model.Event) bool { return e.Name == name }) {
-		return drainTold{}, false // the store does not have all events yet
+		return drainReport{}, false // the store does not have all events yet
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
@@ -85,9 +85,9 @@ func (r *run) toldOfDrain(ctx context.Context, view inventory.ClusterView) (told
 		if ctx.Err() == nil {
 			r.deps.Logger.Warn("events cannot be read", "err", err)
 		}
-		return drainTold{}, false
+		return drainReport{}, false
 	}
-	told = drainTold{version: version}
+	told = drainReport{version: version}
 	if exists && event.Reason == model.EventDrainComplete {
 		told.message = event.Message
 	}

@@ -14,17 +14,18 @@ import (
 // Reasons of the events that failover records. Events about deployments (Evicted, NoFit, Failback)
 // come from the dispatcher, which knows the result of a decision.
 const (
-	// ReasonBraked and ReasonResumed are about AllClusters.
+	// ReasonBraked means that evictions have stopped because most clusters look lost, and ReasonResumed that they
+	// continue. Both events have AllClusters as their subject.
 	ReasonBraked  = model.EventFailoverBraked
 	ReasonResumed = model.EventFailoverResumed
-	// ReasonStarted: deployments begin to leave a lost cluster. ReasonDropped: the cluster returned
-	// before all had left. The store itself records the start or cancellation of a drain, along
-	// with the change.
+	// ReasonStarted means that deployments begin to leave a lost cluster. ReasonDropped means that the cluster returned
+	// before all of them had left. There are no such reasons for drains: the store itself records an event when a drain
+	// is started or canceled.
 	ReasonStarted = "FailoverStarted"
 	ReasonDropped = "FailoverDropped"
 )
 
-// AllClusters is the name of events that are about all clusters together.
+// AllClusters takes the place of a cluster's name in events that are about all clusters together.
 const AllClusters = model.AllClusters
 
 func (r *run) event(kind model.EventType, cluster, reason, format string, args ...any) model.Event {
@@ -82,9 +83,9 @@ func newest(ctx context.Context, store Store, cluster string, accept func(model.
 	return found, exists, err
 }
 
-// recall builds the memory that a leader run starts with. The newest brake event shows whether the
-// brake is on, and the moves of the last minute are deducted from the budget.
-func (r *run) recall(ctx context.Context) (Memory, error) {
+// restoreMemory rebuilds from the store the Memory that a new leader starts with. The newest brake event shows whether
+// the brake is on, and the moves of the last minute are deducted from the budget.
+func (r *run) restoreMemory(ctx context.Context) (Memory, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	event, exists, err := newest(ctx, r.deps.Store, AllClusters, func(e model.Event) bool {
@@ -101,8 +102,9 @@ func (r *run) recall(ctx context.Context) (Memory, error) {
 	}, nil
 }
 
-// told reports whether this or an earlier leader recorded an event about a cluster after begin.
-func (r *run) told(ctx context.Context, cluster, reason string, begin time.Time) bool {
+// hasRecordedEvent reports whether this or an earlier leader has recorded an event with the given reason about a
+// cluster since begin.
+func (r *run) hasRecordedEvent(ctx context.Context, cluster, reason string, begin time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	_, exists, err := newest(ctx, r.deps.Store, cluster, func(e model.Event) bool {

@@ -36,8 +36,8 @@ func (f *figures) show(d Decisions) {
 	f.held.Set(float64(d.Held))
 }
 
-// rest resets the gauges to the values of a node that is not the leader.
-func (f *figures) rest() {
+// reset sets the gauges to 0, their value on a node that is not the leader.
+func (f *figures) reset() {
 	f.braked.Set(0)
 	f.waiting.Set(0)
 	f.held.Set(0)

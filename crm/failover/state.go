@@ -8,18 +8,20 @@ import (
 
 // State holds all inputs of a decision.
 type State struct {
-	// Clusters that exist, by name.
+	// Clusters holds all existing clusters by name.
 	Clusters map[string]Cluster
-	// Deployments that have a place in a cluster that is unhealthy or draining,
-	// or that avoid a cluster. Others need no decision and may be left out.
+	// Deployments lists the deployments that are placed in an unhealthy or draining cluster, or that have had to leave
+	// a cluster. Others need no decision and may be left out.
 	Deployments []Deployment
-	// Placed is how many deployments have a place at all.
-	Placed int
-	// Begun is when this leader started to watch.
-	Begun time.Time
-	// RareProbes means that all clusters may have been probed only as often as sites.
+	// PlacedCount is the total number of deployments that are placed in at least one cluster.
+	PlacedCount int
+	// WatchingSince is when this leader started to watch the clusters.
+	WatchingSince time.Time
+	// RareProbes means that the leader was busy, and so may have probed all clusters at the longer interval that is
+	// meant for sites.
 	RareProbes bool
-	Memory     Memory
+	// Memory is the state that the previous decision has passed on.
+	Memory Memory
 }
 
 // Cluster holds the fields of a cluster that decisions use.
@@ -28,9 +30,9 @@ type Cluster struct {
 	Status string
 	// Since is when Status last changed, by the deciding node's clock; zero if it was never known.
 	Since time.Time
-	// Seen means that the cluster has answered at least once. A cluster that never did may be
-	// misconfigured, and is no sign of an outage.
-	Seen bool
+	// HasAnswered means that the cluster has answered at least once. A cluster that never did may be misconfigured, and
+	// is no sign of an outage.
+	HasAnswered bool
 	// Suspect means that probes fail, but not yet for long enough to call the cluster lost.
 	Suspect  bool
 	Cordoned bool
@@ -41,7 +43,7 @@ type Cluster struct {
 
 // lost reports whether a cluster that once worked is down.
 func (c Cluster) lost() bool {
-	return c.Seen && (c.Status == model.ClusterUnhealthy || c.Status == model.ClusterUnknown)
+	return c.HasAnswered && (c.Status == model.ClusterUnhealthy || c.Status == model.ClusterUnknown)
 }
 
 // Deployment holds the fields of a deployment that decisions use.
@@ -51,10 +53,9 @@ type Deployment struct {
 	// configured default.
 	Failover   bool
 	Toleration *time.Duration
-	// Stranded means that it was asked to leave a cluster, but no other cluster is eligible.
+	// Stranded means that the deployment was asked to leave a cluster, but no other cluster is eligible.
 	Stranded bool
-	// Placed are the clusters in which it has a place, Avoided those that it
-	// left.
+	// Placed lists the clusters in which the deployment is placed. Avoided lists the clusters that it has had to leave.
 	Placed  []string
 	Avoided []model.AvoidedCluster
 }
@@ -62,15 +63,14 @@ type Deployment struct {
 // Place is a deployment in a cluster.
 type Place struct{ Deployment, Cluster string }
 
-// Memory is the state that one decision passes to the next. A new leader builds it from the
-// replicated state, see recall.
+// Memory is the state that one decision passes to the next. A new leader builds it from the replicated state, see
+// restoreMemory.
 type Memory struct {
 	Brake Brake
 	// Budget is how many moves are still allowed.
 	Budget Budget
-	// Asked are the moves that the dispatcher was asked for and has not
-	// recorded yet.
-	Asked map[Place]Ask
+	// Requested holds the moves that were requested from the dispatcher, and that it has not recorded yet.
+	Requested map[Place]MoveRequest
 }
 
 // Brake holds back evictions while most clusters look lost.
@@ -79,7 +79,8 @@ type Brake struct {
 	// ClearSince is the time since which most clusters look alive again and no further cluster has
 	// returned. It is zero while most look lost.
 	ClearSince time.Time
-	// Lost is how many clusters looked lost then.
+	// Lost is how many clusters looked lost at the last decision. If the number falls, a cluster has returned, and
+	// ClearSince starts over.
 	Lost int
 }
 
@@ -90,20 +91,20 @@ type Budget struct {
 	At time.Time
 }
 
-// Ask is a move that the dispatcher was asked for.
-type Ask struct {
+// MoveRequest records that the dispatcher was asked for an eviction or a readmission.
+type MoveRequest struct {
 	At time.Time
-	// Back is true for a readmission and false for an eviction.
-	Back bool
-	// Again means that the move was requested before.
-	Again bool
+	// IsReadmission is true for a readmission and false for an eviction.
+	IsReadmission bool
+	// IsRetry means that the same move was requested before.
+	IsRetry bool
 }
 
-// Decisions are what is to be done now.
+// Decisions is the result of Decide: the requests to send to the dispatcher now, and the state to keep.
 type Decisions struct {
 	// Evict asks the dispatcher to move deployments, in this order.
 	Evict []Eviction
-	// Readmit lets deployments come back.
+	// Readmit lists the deployments that may return to a cluster that they left.
 	Readmit []Readmission
 	// Withdraw cancels requested evictions whose reason disappeared before they were carried out.
 	Withdraw []Place
@@ -112,19 +113,19 @@ type Decisions struct {
 	Waiting map[string]int
 	// Drains holds the progress of each draining cluster.
 	Drains map[string]Drain
-	// Held is how many evictions the brake holds back.
+	// Held is how many evictions the brake holds back, because most clusters look lost.
 	Held int
-	// Lost is how many of the Known clusters look lost.
+	// Known counts the clusters that have ever answered, and Lost those of them that look lost now.
 	Lost, Known int
-	// Memory for the next decision.
+	// Memory is the state to pass to the next decision.
 	Memory Memory
-	// Next is when another decision is due even without a change; zero means never.
-	Next time.Time
+	// NextRoundAt is when another decision is due even without a change; zero means never.
+	NextRoundAt time.Time
 }
 
 // Drain is the progress of a draining cluster.
 type Drain struct {
-	// Leaving counts the deployments that are placed there and may still leave.
+	// Leaving counts the deployments that are placed in the cluster and may still leave it.
 	Leaving int
 	// Staying lists the deployments that were asked to leave but fit nowhere else, sorted.
 	Staying []string

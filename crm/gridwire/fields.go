@@ -1,5 +1,5 @@
-// Package gridwire encodes and decodes the protobuf messages of a data grid: single fields, and whole objects. Its calls
-// carry them, and its files hold the triggers in the same form.
+// Package gridwire encodes and decodes the protobuf messages of a data grid: single fields, and whole objects. The data
+// grid's API uses these messages, and its files on disk store an object's triggers in the same encoding.
 package gridwire
 
 import "google.golang.org/protobuf/encoding/protowire"

@@ -20,7 +20,7 @@ import (
 
 const crdtMapType = 1
 
-// EncodeObject returns the entries and triggers of an object.
+// EncodeObject returns the protobuf message with the entries and triggers of an object.
 func EncodeObject(o model.Object) (message []byte) {
 	if o.Triggers != nil {
 		message = AppendText(message, 3, EncodeTriggers(o.Triggers))
@@ -47,7 +47,7 @@ func EncodeTriggers(all *model.ObjectTriggers) (message []byte) {
 	return message
 }
 
-// encodeTargets encodes the lists of a trigger as the fields 1, 2 and so on.
+// encodeTargets encodes a trigger's lists of targets: the first list as field 1, the second as field 2, and so on.
 func encodeTargets(lists ...[]model.TriggerTarget) (message []byte) {
 	for i, list := range lists {
 		for _, t := range list {
@@ -73,8 +73,8 @@ func appendItem(message []byte, number protowire.Number, key string, value []byt
 // ErrTooManyEntries is the error of ReadObject for an object that exceeds its limit.
 var ErrTooManyEntries = errors.New("the object has too many entries")
 
-// ReadObject reads the answer of the call Get. The values of the result point into it. It stops once the
-// entries are too many for an object of maxBytes.
+// ReadObject decodes the response of a data grid's Get call. The values of the returned object share memory with
+// answer. It returns ErrTooManyEntries as soon as there are more entries than an object of maxBytes can have.
 func ReadObject(answer []byte, maxBytes int) (model.Object, error) {
 	object, _, err := readPair(answer)
 	if err == nil && object == nil {
@@ -116,7 +116,7 @@ func readValue(message []byte) (v model.ObjectValue, err error) {
 	return v, err
 }
 
-// ReadTriggers adds the triggers in a message.
+// ReadTriggers decodes the triggers in a message, and adds them to into.
 func ReadTriggers(message []byte, into *model.ObjectTriggers) error {
 	return EachField(message, func(number protowire.Number, _ uint64, item []byte) error {
 		switch number {
@@ -135,7 +135,7 @@ func ReadTriggers(message []byte, into *model.ObjectTriggers) error {
 	})
 }
 
-// readTargets returns the lists of a trigger by their field numbers.
+// readTargets decodes a trigger's lists of targets, keyed by their field numbers.
 func readTargets(message []byte) (map[protowire.Number][]model.TriggerTarget, error) {
 	lists := map[protowire.Number][]model.TriggerTarget{}
 	err := EachField(message, func(list protowire.Number, _ uint64, target []byte) error {
@@ -161,7 +161,7 @@ func readTargets(message []byte) (map[protowire.Number][]model.TriggerTarget, er
 	return lists, err
 }
 
-// readItem adds an item to a map, which it creates if necessary.
+// readItem decodes one entry of a protobuf map, and adds it to *into. It creates that map if it is nil.
 func readItem[V any](item []byte, into *map[string]V, read func([]byte) (V, error)) error {
 	key, value, err := readPair(item)
 	if err != nil {

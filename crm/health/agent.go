@@ -9,10 +9,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ReasonNoAgent is the reason of a site's health if no agent has ever connected it.
+// ReasonNoAgent is the reason in a site's health if the site's agent has never connected.
 const ReasonNoAgent = "NoAgent"
 
-// addAgent completes the probe of a site with what the nodes know of its tunnel.
+// addAgent adds the status of a site's agent to the result of a probe. If the agent is not connected, it also explains
+// why.
 func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) {
 	status, excused := m.deps.Agent(ctx, cluster, o.outcome == answered)
 	o.agent, o.excused = &status, excused
@@ -34,7 +35,8 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	}
 }
 
-// takeAgent notes the status of the agent after a probe; a direct cluster has none.
+// takeAgent stores the agent's status after a probe. For a disconnected agent, Since becomes the time at which it was
+// first found disconnected. found is nil for a cluster without an agent.
 func (s *state) takeAgent(found *model.AgentStatus, wall time.Time) {
 	if before := s.health.Agent; found != nil && !found.Connected && !found.Since.IsZero() {
 		away := *found

@@ -58,10 +58,10 @@ func TestConfirm(t *testing.T) {
 	} {
 		cfg := DefaultConfig()
 		cfg.FailureThreshold = test.threshold
-		if got := cfg.Relook(); got != test.relook {
+		if got := cfg.MaxDetectionTime(); got != test.relook {
 			t.Errorf("threshold %d: got a second look within %v, want %v", test.threshold, got, test.relook)
 		}
-		if got := cfg.Confirm(); got != test.confirm {
+		if got := cfg.MaxDetectionSkew(); got != test.confirm {
 			t.Errorf("threshold %d: got confirmation within %v, want %v", test.threshold, got, test.confirm)
 		}
 	}
@@ -87,7 +87,7 @@ func TestClustersLostTogetherShowTogether(t *testing.T) {
 			for w.recorded(nth(0)) != lost {
 				pass(50 * time.Millisecond)
 			}
-			pass(w.monitor.cfg.Confirm())
+			pass(w.monitor.cfg.MaxDetectionSkew())
 			for n := 1; n < 6; n++ {
 				if got := w.recorded(nth(n)); got != lost && got != "Degraded/ProbeFailed/closed" {
 					t.Errorf("%s: got %s, want it under suspicion", nth(n), got)

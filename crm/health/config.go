@@ -11,7 +11,7 @@ import (
 type Config struct {
 	// Interval is the time between probes of one cluster. The jitter is 10%.
 	Interval time.Duration
-	// Timeout of one probe, the client's retries included.
+	// Timeout limits one probe, including the client's retries.
 	Timeout time.Duration
 	// RetryAfter is the time from the start of a failed or still unanswered probe to its retry. A
 	// failed probe is retried after Interval at the latest.
@@ -26,16 +26,16 @@ type Config struct {
 	// RetryTimeout while probes fail. If RetryTimeout is smaller, it does not grow.
 	OpenTimeout  time.Duration
 	RetryTimeout time.Duration
-	// MaxOpenInterval limits the time between probes of an open circuit, overriding the two
-	// settings above, so that a recovery is noticed.
+	// MaxOpenInterval limits the time between probes of an open circuit, so that a recovery is noticed. It overrides
+	// OpenTimeout and RetryTimeout.
 	MaxOpenInterval time.Duration
 	// Workers is the number of probes in flight at once. Half of them are reserved for clusters
 	// that answered their last probe.
 	Workers int
-	// RecordDelay is how long the first change waits for more changes, so that one command records
-	// them all.
+	// RecordDelay is how long changes of health are collected after the first one, so that one write to the store
+	// records them all.
 	RecordDelay time.Duration
-	// StoreTimeout bounds one attempt to record.
+	// StoreTimeout bounds one attempt to write to the store.
 	StoreTimeout time.Duration
 }
 
@@ -56,39 +56,40 @@ func DefaultConfig() Config {
 	}
 }
 
-// SiteInterval is the time between probes of a site that answers. Its uplink may be metered.
+// SiteInterval is the time between probes of a site that answers. It is longer than Interval, because a site's uplink
+// may be metered.
 func (c Config) SiteInterval() time.Duration { return 5 * c.Interval }
 
-// Patience is how long a silent site stays Degraded, from its first failed probe. Agents need up to 30 s to notice a
-// silent node.
-func (c Config) Patience() time.Duration { return min(15*c.Interval, 45*time.Second) }
+// SiteGracePeriod is how long a site that does not answer stays Degraded before it becomes Unhealthy, counted from its
+// first failed probe. An agent needs up to 30 s to notice that its control plane node has stopped answering.
+func (c Config) SiteGracePeriod() time.Duration { return min(15*c.Interval, 45*time.Second) }
 
-// SiteLag is how much later than other clusters a site may be found silent.
-func (c Config) SiteLag() time.Duration { return (c.SiteInterval() - c.Interval) * 11 / 10 }
+// SiteProbeLag is how much longer it can take to notice that a site has stopped answering than for another cluster,
+// because sites are probed less often.
+func (c Config) SiteProbeLag() time.Duration { return (c.SiteInterval() - c.Interval) * 11 / 10 }
 
 // retryAfter returns the delay before a failed probe is retried.
 func (c Config) retryAfter() time.Duration { return min(c.RetryAfter, c.Interval) }
 
-// Relook returns the longest time until two consecutive probes have finished, counted from the
-// start of a run or from when a cluster stops answering. It is the sum of the jittered interval
-// before the first probe, the delay before the retry, the retry's timeout, a margin, and the time
-// to record the result.
-func (c Config) Relook() time.Duration {
+// MaxDetectionTime returns the longest time until two consecutive probes have finished, counted from the start of a
+// leader run or from when a cluster stops answering. It is the sum of the jittered interval before the first probe, the
+// delay before the retry, the retry's timeout, a margin, and the time to record the result.
+func (c Config) MaxDetectionTime() time.Duration {
 	retry := c.retryAfter()
 	first := c.Interval + c.Interval/10
 	second := max(retry+retry/10, min(c.Timeout, c.RetryAfter)+c.Interval/10)
 	return first + second + max(c.Timeout, 2*c.RetryAfter) + c.Timeout/10 + c.RecordDelay
 }
 
-// Confirm returns the longest time from finding one cluster lost until all clusters that were lost
-// at the same moment are suspect. It allows for the probes that the first cluster has already had
-// by then: enough to reach the threshold, with refused connections counting double.
-func (c Config) Confirm() time.Duration {
+// MaxDetectionSkew applies when several clusters fail at the same moment. It returns the longest time from when the
+// first is found lost until all others are at least suspect. It subtracts the probes that the first cluster needed to
+// reach FailureThreshold, with refused connections counting double.
+func (c Config) MaxDetectionSkew() time.Duration {
 	retries := max((c.FailureThreshold+1)/2, min(confirmations, c.FailureThreshold)) - 1
-	return max(c.Relook()-time.Duration(retries)*9*c.retryAfter()/10, c.Timeout)
+	return max(c.MaxDetectionTime()-time.Duration(retries)*9*c.retryAfter()/10, c.Timeout)
 }
 
-// Validate returns all problems, joined.
+// Validate checks the settings, and returns all problems joined into one error.
 func (c Config) Validate() error {
 	var errs crm.Problems
 	errs.AddIf(c.Interval <= 0, "health interval must be positive")

@@ -22,8 +22,8 @@ func newMetrics(set *metrics.Set) *monitorMetrics {
 	m := &monitorMetrics{
 		set:      set,
 		probes:   map[outcome]*metrics.Counter{},
-		duration: telemetry.Calls.Histogram(set, "oprc_crm_probe_duration_seconds"),
-		lag:      telemetry.Calls.Histogram(set, "oprc_crm_probe_lag_seconds"),
+		duration: telemetry.CallBuckets.Histogram(set, "oprc_crm_probe_duration_seconds"),
+		lag:      telemetry.CallBuckets.Histogram(set, "oprc_crm_probe_lag_seconds"),
 		opened:   set.GetOrCreateCounter("oprc_crm_circuit_opens_total"),
 		records:  set.GetOrCreateCounter("oprc_crm_health_records_total"),
 	}
@@ -38,7 +38,7 @@ func (m *monitorMetrics) probed(o observation) {
 	m.duration.Update(o.took.Seconds())
 }
 
-// circuitLevel orders the states of a circuit.
+// circuitLevel maps each state of a circuit breaker to the value of its gauge.
 var circuitLevel = map[string]float64{"": 0, model.CircuitClosed: 0, model.CircuitHalfOpen: 1, model.CircuitOpen: 2}
 
 func statusName(cluster string) string {
@@ -53,7 +53,7 @@ func agentName(cluster string) string {
 	return fmt.Sprintf(`oprc_crm_agent_connected{cluster=%q}`, cluster)
 }
 
-// show publishes a cluster's state.
+// show sets the gauges of a cluster from its state.
 func (m *monitorMetrics) show(cluster string, s *state) {
 	m.set.GetOrCreateGauge(statusName(cluster), nil).Set(float64(severity[s.health.Status]))
 	m.set.GetOrCreateGauge(circuitName(cluster), nil).Set(circuitLevel[s.circuit])
@@ -68,7 +68,8 @@ func (m *monitorMetrics) show(cluster string, s *state) {
 	}
 }
 
-// showVitals publishes the figures of a site, and removes those that are unknown. v may be nil.
+// showVitals sets the gauges for a site's disk usage and clock offset, and removes a gauge whose value is unknown. v
+// may be nil.
 func (m *monitorMetrics) showVitals(cluster string, v *model.SiteVitals) {
 	disk, clock := fmt.Sprintf(`oprc_crm_site_disk_used_ratio{cluster=%q}`, cluster), fmt.Sprintf(`oprc_crm_site_clock_ahead_seconds{cluster=%q}`, cluster)
 	if v == nil {

@@ -33,24 +33,28 @@ type Deps struct {
 	// not probed and is Unknown with reason NotConfigured. nil means that all clusters are
 	// configured.
 	Configured func(cluster model.Cluster) bool
-	// Admitted is called when calls to a cluster are allowed again. It must not
+	// OnCallsAllowed is called when calls to a cluster are allowed again. It must not
 	// block. May be nil.
-	Admitted func(cluster string)
-	// Detected is called when a probe detects a setting that belongs in the cluster's document: the
+	OnCallsAllowed func(cluster string)
+	// OnSettingDetected is called when a probe detects a setting that belongs in the cluster's document: the
 	// CRM speaks gRPC, or its Kubernetes is accessible. It must not block. May be nil.
-	Detected func(cluster string)
-	// VolumesChanged is called when the report of some guard at a site has changed. It must not block. May be nil.
+	OnSettingDetected func(cluster string)
+	// VolumesChanged is called when a guard at a site reports a change in the state of its data grid's volume. It must
+	// not block. May be nil.
 	VolumesChanged func(cluster string)
-	// Agent is sites.Hub.Agent. If it is nil, sites are probed like other clusters.
+	// Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing about
+	// the site, for example because a transfer saturates its link. If Agent is nil, sites are probed like other
+	// clusters.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
-	// Standing returns how CRMs identify this control plane: its name, and its term before each
-	// CRM's recorded base is added. If it is nil, the monitor does not track terms.
-	Standing func(term uint64) (self string, own uint64)
-	Logger   *slog.Logger // may be nil
-	Metrics  *metrics.Set // may be nil
+	// FenceIdentity returns how CRMs identify this control plane: its name, and its term before the cluster's recorded
+	// offset (the term base) is added. If it is nil, the monitor does not track terms.
+	FenceIdentity func(term uint64) (self string, own uint64)
+	Logger        *slog.Logger // may be nil
+	Metrics       *metrics.Set // may be nil
 	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
-	// Lag is lag.Meter.Total. If it is nil, this node never lags.
+	// Lag returns the total time for which this node has been too overloaded to run its goroutines on time
+	// (lag.Meter.Total). If it is nil, the lag is taken to be 0.
 	Lag func() time.Duration
 	// Busy reports whether many calls wait in the leader's queue. It must not block. May be nil.
 	Busy func() bool
@@ -63,9 +67,9 @@ type Monitor struct {
 	metrics *monitorMetrics
 	// running is the active run; nil on a node that is not the leader.
 	running atomic.Pointer[run]
-	// postponed is when Busy last put off a probe, or nil.
+	// postponed is when a probe was last postponed because Deps.Busy returned true, or nil.
 	postponed atomic.Pointer[time.Time]
-	// learned is the argument of LearnVitals, or nil.
+	// learned holds the leader's vitals of all sites, as last passed to LearnVitals, or nil.
 	learned atomic.Pointer[map[string]*model.SiteVitals]
 }
 
@@ -91,22 +95,23 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	if deps.Configured == nil {
 		deps.Configured = func(model.Cluster) bool { return true }
 	}
-	if deps.Admitted == nil {
-		deps.Admitted = func(string) {}
+	if deps.OnCallsAllowed == nil {
+		deps.OnCallsAllowed = func(string) {}
 	}
 	if deps.VolumesChanged == nil {
 		deps.VolumesChanged = func(string) {}
 	}
-	if deps.Detected == nil {
-		deps.Detected = func(string) {}
+	if deps.OnSettingDetected == nil {
+		deps.OnSettingDetected = func(string) {}
 	}
 	return &Monitor{cfg: cfg, deps: deps, metrics: newMetrics(deps.Metrics)}, nil
 }
 
-// ProbesRarely reports whether some clusters have lately been probed only as often as sites, because this node was busy.
+// ProbesRarely reports whether this node has recently been so busy that it probed some clusters at the longer interval
+// that is meant for sites.
 func (m *Monitor) ProbesRarely() bool {
 	at := m.postponed.Load()
-	return at != nil && time.Since(*at) < 2*(m.cfg.SiteLag()+m.cfg.Relook())
+	return at != nil && time.Since(*at) < 2*(m.cfg.SiteProbeLag()+m.cfg.MaxDetectionTime())
 }
 
 // now returns the current time in UTC, without a monotonic part.

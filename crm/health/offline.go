@@ -7,14 +7,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Reasons of the events that say whether a site would start offline.
+// Reasons of the events that say whether a site's classes would start after a power cut without the site's uplink.
 const (
 	EventNeedsUplink   = "SiteNeedsUplink"
 	EventStartsOffline = "SiteStartsOffline"
 )
 
-// offlineStart returns whether a site would start offline, or nil if that is unknown. inspected is what the leader
-// has found outside the units; until it has, the recorded obstacles stay.
+// offlineStart returns what would keep a site's classes from starting without the uplink, or nil if that is unknown.
+// inspected holds the obstacles that the leader has found outside the units. It is nil before the first inspection, and
+// the recorded obstacles are then kept.
 func (m *Monitor) offlineStart(cluster string, inspected *model.OfflineStart) *model.OfflineStart {
 	view, _ := m.deps.Inventory.Cluster(cluster)
 	if inspected == nil {
@@ -39,7 +40,7 @@ func offlineStartDiffers(a, b *model.OfflineStart) bool {
 	return a.Units != b.Units || !slices.Equal(a.Obstacles, b.Obstacles)
 }
 
-// offlineEvents reports that a site has begun to need its uplink, or has ceased to.
+// offlineEvents returns an event if a site has begun or ceased to need its uplink for starting its classes.
 func offlineEvents(before, now *model.OfflineStart, name string, at time.Time) []model.Event {
 	event := model.Event{At: at, Kind: model.EventAboutCluster, Name: name, Cluster: name}
 	switch {

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// probe asks a CRM for its cluster's health. It returns soon after ctx ends, and at the latest
-// after the timeout, unless this node lags.
+// probe asks a CRM for its cluster's health. It returns soon after ctx ends, and at the latest after the timeout. Time
+// in which this node is overloaded extends the timeout, see fetchHealth.
 func (m *Monitor) probe(ctx context.Context, cluster model.Cluster) observation {
 	return m.probeWithin(ctx, cluster, m.cfg.Timeout)
 }
@@ -24,18 +24,18 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 	if !known {
 		return observation{outcome: unusable, reason: ReasonNoClient, message: "there is no client for the cluster", absent: true}
 	}
-	report, took, err := m.ask(ctx, client, timeout)
+	report, took, err := m.fetchHealth(ctx, client, timeout)
 	o := observation{took: took}
 	if err == nil {
 		o.report = sanitise(report, cluster.Name)
-		if cluster.Kubernetes == nil && crm.FoundKubernetes(client) != nil {
-			m.deps.Detected(cluster.Name)
+		if cluster.Kubernetes == nil && crm.DetectedKubernetes(client) != nil {
+			m.deps.OnSettingDetected(cluster.Name)
 		}
 	} else {
 		o.outcome, o.reason, o.message = explainProbe(err)
 		o.definite = crm.ReasonOf(err) == crm.ReasonNoCRM
 		if crm.ReasonOf(err) == crm.ReasonSpeaksGRPC {
-			m.deps.Detected(cluster.Name)
+			m.deps.OnSettingDetected(cluster.Name)
 		}
 	}
 	if m.deps.Agent != nil && model.IsSiteURL(cluster.BaseURL) && ctx.Err() == nil {
@@ -48,10 +48,11 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 	return o
 }
 
-// ask gives a CRM the whole timeout for its report. Time in which this node lags does not count, because the
-// answer may have arrived unread. So an attempt that fails for a lag is repeated, each time with more patience.
-// took is the time of the successful attempt, or else of all, without the lag.
-func (m *Monitor) ask(ctx context.Context, client crm.Client, timeout time.Duration) (report model.ClusterHealth, took time.Duration, err error) {
+// fetchHealth requests a CRM's health report. Time in which this node lags (Deps.Lag) does not count toward the
+// timeout, because the answer may have arrived without being read. So an attempt that fails while this node lags is
+// repeated, each time with twice the timeout. took is the duration of the successful attempt, or else of all attempts,
+// minus the lag.
+func (m *Monitor) fetchHealth(ctx context.Context, client crm.Client, timeout time.Duration) (report model.ClusterHealth, took time.Duration, err error) {
 	for patience := timeout; ; patience *= 2 {
 		began, lagBefore := time.Now(), m.deps.Lag()
 		attempt, cancel := context.WithTimeout(ctx, patience)
@@ -68,10 +69,10 @@ func (m *Monitor) ask(ctx context.Context, client crm.Client, timeout time.Durat
 	}
 }
 
-// insist is like probe, but sends a second probe in parallel if the first is not answered soon. So
-// one lost packet does not make a cluster look lost, and if the cluster is really down, both probes
-// have failed by the first one's timeout. One response is enough.
-func (m *Monitor) insist(ctx context.Context, cluster model.Cluster) observation {
+// hedgedProbe is like probe, but sends a second probe in parallel if the first is not answered soon. So one lost packet
+// does not make a cluster look lost, and if the cluster is really down, both probes have failed by the first one's
+// timeout. One response is enough.
+func (m *Monitor) hedgedProbe(ctx context.Context, cluster model.Cluster) observation {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)

@@ -33,16 +33,17 @@ func (m *Monitor) Report(cluster string, err error) {
 	}
 }
 
-// Renewed signals that a cluster's client was recreated, if its settings required that. It does not
-// block.
-func (m *Monitor) Renewed(cluster string) {
+// ClientRenewed tells the monitor that a cluster's client matches the cluster's current settings. If the settings had
+// changed, the cluster is probed at once. It does not block.
+func (m *Monitor) ClientRenewed(cluster string) {
 	if r := m.running.Load(); r != nil {
 		r.renewed(cluster)
 	}
 }
 
-// Silence returns how long ago a cluster has last answered a probe or a call. It is 0 on a node that is not the leader.
-func (m *Monitor) Silence(cluster string) time.Duration {
+// TimeSinceLastAnswer returns how long ago a cluster last answered a probe or a call. It is 0 on a node that is not the
+// leader.
+func (m *Monitor) TimeSinceLastAnswer(cluster string) time.Duration {
 	r := m.running.Load()
 	if r == nil {
 		return 0
@@ -51,15 +52,16 @@ func (m *Monitor) Silence(cluster string) time.Duration {
 	return max(0, m.now().Sub(live.LastSeen))
 }
 
-// Suspect has a cluster probed at once, because a connection to it has ended. It does not block.
-func (m *Monitor) Suspect(cluster string) {
+// ProbeSoon brings the next probe of a site forward. Call it when a connection to the site has ended. It does not
+// block.
+func (m *Monitor) ProbeSoon(cluster string) {
 	r := m.running.Load()
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Only a site is probed so rarely that this matters.
+	// Only sites are probed so rarely that an early probe is worthwhile.
 	if e := r.entries[cluster]; e != nil && e.queue != nil && e.state.health.Agent != nil && !e.state.suspect() {
 		r.plan(e, max(0, m.cfg.retryAfter()-time.Since(e.begun)))
 	}
@@ -104,7 +106,7 @@ func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHea
 		v.status = model.ClusterUnknown
 	}
 	if health.Reason == ReasonTermRefused {
-		v = outrankedBy(v, health.Message) // a probe carries no term
+		v = withTermRefusal(v, health.Message) // a probe carries no term
 	}
 	if v.status != s.health.Status || s.health.Since == nil {
 		s.health.Since = &now
@@ -115,12 +117,12 @@ func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHea
 
 // refreshed processes a probe that a user requested, and returns the cluster's live health if it is
 // watched.
-func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth, n news, watched bool) {
+func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth, n healthChange, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.entries[cluster]
 	if e == nil {
-		return model.ClusterHealth{}, news{}, false
+		return model.ClusterHealth{}, healthChange{}, false
 	}
 	// Rapid refreshes must not make one glitch look like several consecutive failures.
 	if o.outcome == answered || time.Since(e.begun) > r.m.cfg.Interval/2 {
@@ -133,10 +135,10 @@ func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth
 	return e.state.health, n, true
 }
 
-// View returns a recorded health for readers, with the newest vitals and the time of the last contact. The leader
-// knows that time after its first probe; in the short time before, it marks the health as stale.
-// Other nodes infer it: a cluster that is recorded as answering did answer the leader's last probe,
-// and they heard from the leader lastContact ago. A negative lastContact means never.
+// View completes a cluster's recorded health for readers, with the newest vitals and the time at which the cluster last
+// answered. The leader knows that time after its first probe; until then it marks the health as stale. Other nodes
+// estimate the time: a cluster that is recorded as answering must have answered the leader's last probe. lastContact is
+// how long ago this node heard from the leader; a negative value means never.
 func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth {
 	seen := recorded.LastSeen
 	if learned := m.learned.Load(); learned != nil && recorded.Agent != nil {

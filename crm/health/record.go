@@ -14,13 +14,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Limits for one command.
+// Limits for the number of clusters and events in one RecordClusterHealth command.
 const (
 	maxClusters = 256
 	maxEvents   = 512
 )
 
-// Delays between attempts to record.
+// Bounds of the backoff between attempts to write to the store.
 const (
 	retryMin = 100 * time.Millisecond
 	retryMax = 5 * time.Second
@@ -29,7 +29,7 @@ const (
 // runRecorder records what changed, until ctx ends or the term is over.
 func (r *run) runRecorder(ctx context.Context) {
 	for wait.On(ctx, r.record) {
-		// Clusters often change together.
+		// Wait for further changes, because clusters often change together.
 		wait.For(ctx, r.m.cfg.RecordDelay)
 		for ctx.Err() == nil {
 			command := r.batch()
@@ -82,7 +82,8 @@ func (r *run) batch() *storage.RecordClusterHealth {
 		}
 		delete(r.dirty, name)
 		state := &r.entries[name].state
-		// The status may be back at the recorded one, but Since has still changed.
+		// A cluster with an event is always written. Its status may have returned to the recorded one, but Since has
+		// changed.
 		if significant(state.recorded, state.health) || told[name] {
 			command.Clusters = append(command.Clusters, storage.NamedHealth{Name: name, Health: state.health})
 			obstacles += len(cmp.Or(state.health.OfflineStart, &model.OfflineStart{}).Obstacles)
@@ -125,7 +126,8 @@ func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) b
 	}
 }
 
-// recorded notes what the store holds now, and what has changed again meanwhile.
+// recorded remembers the health that was just written to the store. A cluster whose health has changed again meanwhile
+// is marked dirty.
 func (r *run) recorded(clusters []storage.NamedHealth) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -49,7 +49,7 @@ func status(word string) string {
 	return model.ClusterUnknown
 }
 
-// share returns a number from 0 to 1, or nil.
+// share returns value if it is a number from 0 to 1, and otherwise nil.
 func share(value *float64) *float64 {
 	if value == nil || math.IsNaN(*value) || *value < 0 || *value > 1 {
 		return nil
@@ -103,8 +103,8 @@ func (s *state) takeFigures(report model.ClusterHealth) {
 	s.health.Unwatched, s.health.OfflineStart = report.Unwatched, report.OfflineStart
 }
 
-// How much a number must differ from the recorded one to be recorded again. This is a distance, not
-// rounding: a number that hovers around a rounding boundary would be written at every probe.
+// These are the minimum differences from the recorded value at which a number is recorded again. Rounding would not do:
+// a number that hovers around a rounding boundary would be written at every probe.
 const (
 	availabilityStep = 0.001
 	loadStep         = 0.1

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// run is one term of a leader. Its state ends with it: the next leader continues from the recorded
-// health.
+// run is the monitor's state during one leader term. The state is discarded at the end: the next leader continues from
+// the recorded health.
 type run struct {
 	m    *Monitor
 	term uint64
@@ -24,7 +24,7 @@ type run struct {
 	// inherited is how many clusters there were when the run began.
 	inherited int
 	schedule  schedule
-	// dirty are clusters that may differ from what is recorded; events wait to
+	// dirty holds the clusters whose health may differ from the recorded health. events holds the events that wait to
 	// be recorded with them.
 	dirty  map[string]bool
 	events []model.Event
@@ -40,8 +40,8 @@ type run struct {
 // goroutines have ended when it returns. Runs must not overlap.
 func (m *Monitor) Run(ctx context.Context, term uint64) { m.Begin(ctx, term)() }
 
-// Begin is the first part of Run: it loads the clusters, so that Allow and Heard know them. The
-// caller must then call rest.
+// Begin is the first part of Run: it loads the clusters, so that Allow and ObserveTermResult know them. The caller must
+// then call the returned function, which does the remainder of Run.
 func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 	r := &run{
 		m: m, term: term,
@@ -71,7 +71,7 @@ func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 // follow processes a change from the inventory.
 func (r *run) follow(change inventory.Change) {
 	if r.followed(change) {
-		r.m.deps.Admitted(change.Cluster)
+		r.m.deps.OnCallsAllowed(change.Cluster)
 	}
 }
 
@@ -88,7 +88,7 @@ func (r *run) followed(change inventory.Change) (admitted bool) {
 		return false
 	}
 	if e != nil && !sameTime(e.spec.CreatedAt, change.After.Spec.CreatedAt) {
-		// Another cluster of the same name.
+		// The cluster was deleted, and another one was created with the same name.
 		r.forget(change.Cluster)
 		e = nil
 	}
@@ -103,12 +103,12 @@ func (r *run) followed(change inventory.Change) (admitted bool) {
 		e.changed, e.moved = true, time.Now()
 		r.renew(e)
 	}
-	r.showTerms(e, change.After.Health)
+	r.useRecordedFence(e, change.After.Health)
 	return waited && e.callable()
 }
 
-// renewed is called when a cluster's client matches its settings. An earlier probe may have gone to
-// the old address.
+// renewed is called once a cluster's client has been recreated for changed settings. It probes the cluster again,
+// because an earlier probe may have gone to the old address.
 func (r *run) renewed(cluster string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,8 +120,8 @@ func (r *run) renewed(cluster string) {
 
 // renew probes e at once, and accepts the first response without confirmation.
 func (r *run) renew(e *entry) {
-	e.state.anew, e.state.tries = true, 0
-	r.hurry(e)
+	e.state.settingsChanged, e.state.tries = true, 0
+	r.probeNow(e)
 }
 
 // introduce starts to watch a cluster. If it is already watched but nothing has been observed yet,
@@ -136,9 +136,9 @@ func (r *run) introduce(e *entry, view *inventory.ClusterView) *entry {
 		e.moved = time.Now()
 	}
 	e.spec, e.state = view.Spec, seed(r.m.cfg, name, view.Health, time.Now())
-	e.state.recallCalm(r.m.now())
-	e.state.anew = changedSince(view.Spec, view.Health.Since)
-	r.meet(e)
+	e.state.restoreFlapTimer(r.m.now())
+	e.state.settingsChanged = changedSince(view.Spec, view.Health.Since)
+	r.requireTermTest(e)
 	r.m.metrics.show(name, &e.state)
 	if e.begun.IsZero() {
 		r.plan(e, firstDelay(r.m.cfg, &e.state, r.inherited))
@@ -166,8 +166,8 @@ func sameCRM(a, b model.Cluster) bool {
 		reflect.DeepEqual(a.Auth, b.Auth) && reflect.DeepEqual(a.TLS, b.TLS)
 }
 
-// hurry probes e at once, or right after the probe that is in flight.
-func (r *run) hurry(e *entry) {
+// probeNow schedules a probe of e at once, or right after the probe that is in flight.
+func (r *run) probeNow(e *entry) {
 	e.absent = 0
 	if e.queue == nil {
 		e.again = true
@@ -204,7 +204,8 @@ func (r *run) forgetAll() {
 // runScheduler starts probes when they are due, until ctx ends. wg counts them.
 func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
 	for ctx.Err() == nil {
-		// A timer that was reset makes the runtime go through all of its timers, and each cluster has some.
+		// Use a new timer instead of resetting one. A reset makes the Go runtime scan all of its timers, and there are
+		// several for each cluster.
 		var due <-chan time.Time
 		if wait := r.beginDue(ctx, wg); wait >= 0 {
 			due = time.After(wait)
@@ -230,14 +231,14 @@ func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 		}
 		r.m.metrics.lag.Update(now.Sub(e.due).Seconds())
 		e.begun = now
-		spec, probe := e.spec, r.m.insist
+		spec, probe := e.spec, r.m.hedgedProbe
 		if !e.state.allowed() {
 			probe = r.m.probe // a single attempt
 		}
 		wg.Go(func() {
 			o := probe(ctx, spec)
 			if o.outcome == answered {
-				r.inquire(ctx, e)
+				r.testTerm(ctx, e)
 			}
 			r.m.announce(r.probed(ctx, e, o, doubtful, r.m.deps.Busy()))
 			if o.agent != nil && o.agent.Connected {
@@ -247,20 +248,20 @@ func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 	}
 }
 
-func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, busy bool) (n news) {
+func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, busy bool) (n healthChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.schedule.done(doubtful)
 	wait.Wake(r.wake)
 	// Ignore the result if the run has ended, or if the cluster is no longer part of it.
 	if ctx.Err() != nil || r.entries[e.state.name] != e {
-		return news{}
+		return healthChange{}
 	}
 	if o.absent && e.absent < absentTries {
-		// Another goroutine creates a new cluster's client when it sees the change.
+		// The client of a new cluster may not exist yet, because another goroutine creates it. So retry shortly.
 		e.absent++
 		r.plan(e, wait.Backoff(e.absent, absentDelay, r.m.cfg.Interval))
-		return news{}
+		return healthChange{}
 	}
 	if !o.absent {
 		e.absent = 0
@@ -268,18 +269,19 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 	if o.excused {
 		e.state.silentSince = time.Time{}
 		r.plan(e, r.m.cfg.retryAfter()/2)
-		return news{}
+		return healthChange{}
 	}
 	first := e.untouched
 	n = r.take(e, o)
-	if e.held && !(e.state.asks && o.outcome == answered) {
+	if e.held && !(e.state.testPending && o.outcome == answered) {
 		e.held = false
 		n.admitted = e.callable()
 	}
 	pause := delay(r.m.cfg, &e.state)
 	switch {
 	case busy && e.state.isWell():
-		// Probing a thousand clusters would take a fifth of the processors.
+		// While the leader is busy, probe healthy clusters less often. At the normal interval, a thousand clusters
+		// would take a fifth of the CPU.
 		pause = wait.Jitter(r.m.cfg.SiteInterval(), 0.1)
 		r.m.postponed.Store(new(time.Now()))
 	case first:
@@ -296,26 +298,26 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 	return n
 }
 
-// A missing client is looked up again this many times before the cluster is reported as having
-// none. The first retry comes after twice the delay.
+// A missing client is looked up again up to absentTries times before the cluster is reported as having none. The first
+// retry comes after twice absentDelay.
 const (
 	absentTries = 6
 	absentDelay = 10 * time.Millisecond
 )
 
-// news describes a change that is announced once no lock is held.
-type news struct {
+// healthChange describes a change of a cluster's health. It is passed to announce after the mutex is released.
+type healthChange struct {
 	cluster          string
 	before, now      model.ClusterHealth
 	changed          bool
 	opened, admitted bool
-	// needsHand means that only an operator can fix the problem, so it is logged although the
-	// status is still Unknown.
-	needsHand bool
+	// needsOperator means that only an operator can fix the problem. The change is then logged even if the status stays
+	// Unknown.
+	needsOperator bool
 }
 
 // take applies an observation to the cluster's state.
-func (r *run) take(e *entry, o observation) news {
+func (r *run) take(e *entry, o observation) healthChange {
 	before := e.state
 	next, changed, events := advance(r.m.cfg, before, o, time.Now(), r.m.now())
 	e.state, e.untouched = next, false
@@ -324,9 +326,9 @@ func (r *run) take(e *entry, o observation) news {
 		r.dirty[next.name] = true
 		wait.Wake(r.record)
 	}
-	n := news{cluster: next.name, before: before.health, now: next.health}
+	n := healthChange{cluster: next.name, before: before.health, now: next.health}
 	n.changed = before.health.Status != next.health.Status || before.circuit != next.circuit
-	n.needsHand = needsHand(next.health.Reason) && before.health.Reason != next.health.Reason
+	n.needsOperator = needsOperator(next.health.Reason) && before.health.Reason != next.health.Reason
 	n.opened = before.allowed() && !next.allowed()
 	n.admitted = !before.allowed() && next.allowed()
 	if n.changed || agentDiffers(before.health.Agent, next.health.Agent) {
@@ -336,10 +338,10 @@ func (r *run) take(e *entry, o observation) news {
 }
 
 // announce reports a change to operators and to the components that wait for the cluster.
-func (m *Monitor) announce(n news) {
-	if n.changed || n.needsHand {
+func (m *Monitor) announce(n healthChange) {
+	if n.changed || n.needsOperator {
 		level := slog.LevelInfo
-		if n.needsHand || n.now.Status == model.ClusterUnhealthy {
+		if n.needsOperator || n.now.Status == model.ClusterUnhealthy {
 			level = slog.LevelWarn
 		}
 		m.deps.Logger.Log(context.Background(), level, "cluster health changed", "cluster", n.cluster, "before", n.before.Status, "now", n.now.Status,
@@ -349,17 +351,17 @@ func (m *Monitor) announce(n news) {
 		m.metrics.opened.Inc()
 	}
 	if n.admitted {
-		m.deps.Admitted(n.cluster)
+		m.deps.OnCallsAllowed(n.cluster)
 	}
 }
 
 // report processes the result of a dispatcher call.
-func (r *run) report(cluster string, o observation) (n news) {
+func (r *run) report(cluster string, o observation) (n healthChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.entries[cluster]
 	if e == nil {
-		return news{}
+		return healthChange{}
 	}
 	n = r.take(e, o)
 	if n.opened && e.queue != nil {

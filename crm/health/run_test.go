@@ -248,13 +248,13 @@ func TestCorrectedSettingsCountAtOnce(t *testing.T) {
 				if restart {
 					stop = w.lead()
 				} else {
-					w.monitor.Renewed(nth(0))
+					w.monitor.ClientRenewed(nth(0))
 				}
 				defer stop()
 				pass(time.Second)
 				w.want(nth(0), healthy)
 				probes := len(w.crm(nth(0)).probes())
-				w.monitor.Renewed(nth(0))
+				w.monitor.ClientRenewed(nth(0))
 				pass(time.Second)
 				if got := len(w.crm(nth(0)).probes()); got != probes {
 					t.Errorf("got %d probes of a cluster whose settings did not change, want none", got-probes)

@@ -13,7 +13,7 @@ import (
 type entry struct {
 	spec  model.Cluster
 	state state
-	// untouched: nothing has been observed since the state was seeded.
+	// untouched means that no probe or call has been observed since the state was built from the recorded health.
 	untouched bool
 
 	// due is when the next probe starts. The entry is in queue, at position, unless a probe is in
@@ -22,11 +22,11 @@ type entry struct {
 	queue    *queue
 	position int
 	again    bool
-	// held blocks calls until the CRM has been tested for terms. fence is its recorded fence: calls
-	// wait until their term is recorded.
+	// held blocks calls until the CRM has been tested for whether it accepts our terms. fence is the CRM's recorded
+	// fence; calls also wait while it differs from the fence in memory.
 	held  bool
 	fence model.ClusterFence
-	// changed means that its settings changed, and the new client may not exist yet.
+	// changed means that the cluster's settings have changed, and its new client may not exist yet.
 	changed bool
 	// moved is the latest time at which calls may have switched to the cluster's current CRM.
 	moved time.Time
@@ -34,15 +34,17 @@ type entry struct {
 	// started.
 	absent int
 	begun  time.Time
-	// vitalsAsked is when a site was last asked for its vitals, and guards is the digest in the last answer.
+	// vitalsAsked is when the site was last asked for its vitals. guards is the digest of the guards' reports in the
+	// last answer.
 	vitalsAsked time.Time
 	guards      uint64
-	// written is that of the last answer, which was asked for at writtenAt.
+	// written holds the write marker of each claim (kube.Vitals.WriteFingerprints) from the last vitals. writtenAt is when those
+	// vitals were requested.
 	written   map[string]string
 	writtenAt time.Time
 }
 
-// queue holds entries by when they are due.
+// queue is a heap of entries, ordered by the time of their next probe.
 type queue struct{ entries []*entry }
 
 func (q *queue) Len() int           { return len(q.entries) }
@@ -74,7 +76,7 @@ func (q *queue) Pop() any {
 type schedule struct {
 	workers        int
 	sure, suspects queue
-	// busy counts the probes in flight, and doubtful those of suspect clusters.
+	// busy counts the probes in flight. doubtful counts how many of them go to suspect clusters.
 	busy, doubtful int
 }
 
@@ -138,20 +140,20 @@ func (q *queue) first() *entry {
 	return q.entries[0]
 }
 
-// A new run starts the first probes of soonCount clusters within soon. It also probes all clusters
-// that are not recorded as healthy within that time.
+// A new leader spreads its first probes of healthy clusters, so that about clustersPerProbeWindow start in each
+// firstProbeWindow. Clusters that are not recorded as healthy are all probed within the first window.
 const (
-	soon      = 250 * time.Millisecond
-	soonCount = 100
+	firstProbeWindow       = 250 * time.Millisecond
+	clustersPerProbeWindow = 100
 )
 
-// firstDelay returns when a cluster is first probed in a run with the given number of clusters:
-// almost at once if it is not recorded as healthy, and otherwise soon. Until then, readers see only
-// what an earlier leader recorded.
+// firstDelay returns the delay before a new leader first probes a cluster. It is short for a cluster that is not
+// recorded as healthy, and otherwise grows with the number of clusters. Until that probe, readers see only what an
+// earlier leader recorded.
 func firstDelay(cfg Config, s *state, clusters int) time.Duration {
-	within := soon
+	within := firstProbeWindow
 	if s.health.Status == model.ClusterHealthy {
-		within = soon * time.Duration(1+clusters/soonCount)
+		within = firstProbeWindow * time.Duration(1+clusters/clustersPerProbeWindow)
 	}
 	return rand.N(min(within, cfg.Interval))
 }
@@ -166,13 +168,14 @@ func secondDelay(cfg Config, s *state) time.Duration {
 	return rand.N(cfg.Interval)
 }
 
-// delay returns the time from the start of one probe to the start of the next. A failed probe is
-// retried soon, until the cluster's status is clear. For a cluster that answers calls but not
-// probes this never happens, so it returns to the normal interval.
+// delay returns the time from the start of one probe to the start of the next. A failed probe is retried soon, up to
+// FailureThreshold times. A cluster that answers calls but not probes never gets an open circuit, so after those
+// retries it returns to the normal interval.
 func delay(cfg Config, s *state) time.Duration {
 	switch agent := s.health.Agent; {
 	case agent != nil && s.circuit == model.CircuitOpen && (!agent.Connected || s.health.IsSilent()):
-		// Without a tunnel a probe costs the site nothing, and it finds the tunnel's return. The patience must end on time.
+		// Keep probing a lost site often. Without a tunnel a probe causes no traffic at the site, and it detects when
+		// the tunnel is back. A silent site must also be probed when its SiteGracePeriod ends.
 		return wait.Jitter(min(cfg.Interval, openDelay(cfg, s.tries)), 0.1)
 	case agent != nil && agent.Connected && s.isWell():
 		return wait.Jitter(cfg.SiteInterval(), 0.1)
@@ -184,13 +187,14 @@ func delay(cfg Config, s *state) time.Duration {
 	return wait.Jitter(cfg.Interval, 0.1)
 }
 
-// isWell reports whether no probe is needed soon to learn more.
+// isWell reports whether the cluster answers, is Healthy, and its access to Kubernetes is known. Such a cluster may be
+// probed less often.
 func (s *state) isWell() bool {
 	return !s.suspect() && s.health.Status == model.ClusterHealthy && !s.health.AccessUnknown
 }
 
-// batched moves a routine probe to a moment that it shares with others, because waking up costs an idle leader
-// more than a probe does. It moves toward the interval, and so stays within the jitter.
+// batched rounds the delay of a routine probe so that several probes start together, because waking up costs an idle
+// leader more than a probe does. It rounds toward Interval, so the result stays within the jitter.
 func batched(cfg Config, after time.Duration) time.Duration {
 	step := cfg.Interval / 20
 	if after < cfg.Interval {

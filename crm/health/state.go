@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Reasons of a status, besides inventory.ReasonNotProbed.
+// Reasons for a cluster's status. One more is inventory.ReasonNotProbed.
 const (
 	// ReasonNotConfigured: this node has no settings for the cluster.
 	ReasonNotConfigured = "NotConfigured"
@@ -16,24 +16,24 @@ const (
 	ReasonNoClient = "NoClient"
 	// ReasonProbeFailed: the CRM did not answer, or its response was not a health report.
 	ReasonProbeFailed = model.ReasonProbeFailed
-	// ReasonCallsFailed: it answers probes, but not the dispatcher's calls.
+	// ReasonCallsFailed: the CRM answers probes, but not the dispatcher's calls.
 	ReasonCallsFailed = "CallsFailed"
-	// ReasonSlow: its responses are slow.
+	// ReasonSlow: the CRM takes longer than Config.SlowAfter to answer probes.
 	ReasonSlow = "Slow"
-	// ReasonNoReadyNodes: it reports that no node is ready.
+	// ReasonNoReadyNodes: the CRM reports that no Kubernetes node is ready.
 	ReasonNoReadyNodes = "NoReadyNodes"
-	// The CRM itself reports this status.
+	// The ReasonReported constants mean that the CRM itself reports this status.
 	ReasonReportedDegraded  = "ReportedDegraded"
 	ReasonReportedUnhealthy = "ReportedUnhealthy"
 	ReasonReportedUnknown   = "ReportedUnknown"
-	// ReasonTermRefused: it obeys another control plane.
+	// ReasonTermRefused: the CRM refuses our term, usually because another control plane has taken it over.
 	ReasonTermRefused = "TermRefused"
 	// ReasonFlapping: the status changes so often that the worst one is kept.
 	ReasonFlapping = "Flapping"
 )
 
-// needsHand reports whether a cluster is unusable until an operator changes its settings.
-func needsHand(reason string) bool {
+// needsOperator reports whether a cluster is unusable until an operator changes its settings.
+func needsOperator(reason string) bool {
 	switch reason {
 	case ReasonNotConfigured, ReasonCallerRefused, ReasonNoClient, ReasonTermRefused:
 		return true
@@ -46,8 +46,9 @@ const (
 	// confirmations is how many consecutive probes must agree before a status is accepted, and how
 	// many must fail before the failures have any effect.
 	confirmations = 2
-	// A cluster is flapping after flapChanges changes within flapWindow intervals, to which a site adds the
-	// patience for each of the two outages. Flapping ends after calmAfter intervals without a change.
+	// A cluster is flapping after flapChanges changes of status within flapWindow intervals. For a site, the window is
+	// longer by twice Config.SiteGracePeriod, once for each of the two outages. Flapping ends after calmAfter intervals
+	// without a change.
 	flapChanges = 4
 	flapWindow  = 30
 	calmAfter   = 15
@@ -62,8 +63,9 @@ type state struct {
 
 	// known means that this or an earlier leader has announced the cluster's status.
 	known bool
-	// told is the status in the last event. A site's silence has no event.
-	told string
+	// announced is the status in the cluster's last event. No event is recorded while a silent site is within its grace
+	// period.
+	announced string
 
 	// raw is the verdict before flapping is damped. candidate is the verdict that recent probes
 	// suggest, and seen counts how many in a row did.
@@ -71,17 +73,17 @@ type state struct {
 	seen           int
 
 	// probes and calls count consecutive failures; good counts answered probes.
-	probes, calls row
+	probes, calls failureStreak
 	callFailedAt  time.Time
 	good          int
 	// silentSince is when the first probe began that has failed since the last answer, or zero.
 	silentSince time.Time
 
-	obedience
+	termAcceptance
 
-	// anew means that the settings changed since the cluster last answered. Results with the old
-	// settings mean little, so the first response is accepted at once.
-	anew bool
+	// settingsChanged means that the settings changed since the cluster last answered. Results with the old settings
+	// mean little, so the first response is accepted at once.
+	settingsChanged bool
 
 	circuit string
 	// tries counts probes that failed while the circuit was open.
@@ -94,7 +96,8 @@ type state struct {
 	held    string
 }
 
-// change is one move of the verdict's status in one direction, with the worst status during it.
+// change is a run of consecutive status changes in one direction, for better or for worse. It records the worst status
+// along the way.
 type change struct {
 	at     time.Time
 	better bool
@@ -114,10 +117,10 @@ func (v verdict) uncertain() bool {
 	return v.status == model.ClusterUnknown && v.reason != ReasonReportedUnknown
 }
 
-// row counts consecutive failures. score is their total weight.
-type row struct{ count, score int }
+// failureStreak counts consecutive failures. score is their total weight.
+type failureStreak struct{ count, score int }
 
-func (r *row) add(weight int) {
+func (r *failureStreak) add(weight int) {
 	r.count++
 	r.score += weight
 }
@@ -135,11 +138,11 @@ type observation struct {
 	// absent means that the outcome is unusable because no client was found.
 	absent bool
 	// terms, if not nil, is the CRM's response to a term. The other fields are then unused.
-	terms *answeredTerm
+	terms *termResponse
 	// twice means that a second probe was sent while the first was unanswered, and it failed too.
 	twice bool
-	// agent is set by the probe of a site. excused means that the probe failed because a transfer fills the link, and
-	// definite that the agent has named the fault.
+	// agent is set only for the probe of a site. excused means that the probe's failure is ignored, because a transfer
+	// saturates the site's link. definite means that the agent has reported the cause, so no grace period applies.
 	agent             *model.AgentStatus
 	excused, definite bool
 }
@@ -160,7 +163,7 @@ func (o observation) weight() int {
 // longWait is how long a failed probe must have waited to count as one more failure.
 const longWait = 2 * time.Second
 
-// outcome of a probe or a call.
+// outcome classifies the result of a probe or a call.
 type outcome uint8
 
 const (
@@ -180,9 +183,9 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 	s := state{name: name, health: recorded, recorded: recorded, circuit: recorded.Circuit}
 	s.known = !recorded.LastSeen.IsZero()
 	s.raw = verdict{recorded.Status, recorded.Reason, recorded.Message}
-	s.told = recorded.Status
+	s.announced = recorded.Status
 	if s.isQuiet() {
-		s.told = model.ClusterHealthy
+		s.announced = model.ClusterHealthy
 	}
 	if s.circuit == model.CircuitHalfOpen {
 		s.circuit = model.CircuitOpen
@@ -190,11 +193,11 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 	s.openedAt = now
 	switch {
 	case recorded.Reason == ReasonProbeFailed && recorded.Status == model.ClusterUnhealthy:
-		s.probes = row{count: cfg.FailureThreshold, score: cfg.FailureThreshold}
+		s.probes = failureStreak{count: cfg.FailureThreshold, score: cfg.FailureThreshold}
 	case recorded.Reason == ReasonProbeFailed && recorded.Status == model.ClusterDegraded:
-		s.probes = row{count: confirmations, score: confirmations}
+		s.probes = failureStreak{count: confirmations, score: confirmations}
 	case recorded.Reason == ReasonTermRefused:
-		s.raw, s.outranked = verdict{status: model.ClusterHealthy}, recorded.Message
+		s.raw, s.refusalReason = verdict{status: model.ClusterHealthy}, recorded.Message
 	case recorded.Reason == ReasonFlapping:
 		s.held = recorded.Status
 		s.changes[flapChanges-1] = change{now, false, recorded.Status}
@@ -202,17 +205,18 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 	return s
 }
 
-// recallCalm counts the time since the last recorded change toward the end of flapping. That change
-// is recorded as the time when the cluster was last seen. Without this, frequent leader changes
-// would keep a healthy cluster at its worst status forever, and deployments would leave it.
-func (s *state) recallCalm(wall time.Time) {
+// restoreFlapTimer lets a new leader count the time since the last recorded change toward the end of flapping. It takes
+// the recorded LastSeen as the time of that change. Without this, frequent leader changes would keep a healthy cluster
+// at its worst status forever, and deployments would leave it.
+func (s *state) restoreFlapTimer(wall time.Time) {
 	if s.held != "" {
 		last := &s.changes[flapChanges-1]
 		last.at = last.at.Add(-max(0, wall.Sub(s.recorded.LastSeen)))
 	}
 }
 
-// isQuiet reports whether the status is that of a site's silence within the patience, which gets no event.
+// isQuiet reports whether the cluster is a site that does not answer, but is still within Config.SiteGracePeriod. No
+// event is recorded for that status.
 func (s *state) isQuiet() bool { return s.health.IsSilent() && s.health.Reason == ReasonProbeFailed }
 
 // allowed reports whether calls may be made.

@@ -36,73 +36,73 @@ func TestTermsOfCRMs(t *testing.T) {
 	const refused = "Degraded/TermRefused/closed"
 	for name, answers := range map[string][]answer{
 		"obeys, as one does that knows no terms": {
-			{purpose: toAsk, first: true, shown: own - 1, want: healthy, shows: own},
-			{purpose: toChange, shown: own, want: healthy, shows: own},
-			{purpose: toLook, shown: own, want: healthy, shows: own},
+			{purpose: purposeTest, first: true, shown: own - 1, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, want: healthy, shows: own},
+			{purpose: purposeRead, shown: own, want: healthy, shows: own},
 		},
 		"obeyed another one: we go above it and are obeyed": {
-			{purpose: toAsk, first: true, shown: own - 1, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
-			{purpose: toLook, shown: own, refused: true, seen: 500, want: healthy, shows: above}, // was under way
-			{purpose: toChange, shown: above, want: healthy, shows: above},
+			{purpose: purposeTest, first: true, shown: own - 1, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
+			{purpose: purposeRead, shown: own, refused: true, seen: 500, want: healthy, shows: above}, // was under way
+			{purpose: purposeChange, shown: above, want: healthy, shows: above},
 		},
 		"obeyed one that counts as far as we do": {
-			{purpose: toAsk, first: true, shown: own - 1, refused: true, seen: own, want: healthy, shows: storage.FenceAbove(own), event: EventClaimed},
+			{purpose: purposeTest, first: true, shown: own - 1, refused: true, seen: own, want: healthy, shows: storage.FenceAbove(own), event: EventClaimed},
 		},
 		"obeyed us, and then another one: it is left to that": {
-			{purpose: toAsk, first: true, shown: own - 1, want: healthy, shows: own},
-			{purpose: toLook, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
-			{purpose: toChange, shown: own, refused: true, seen: 501, want: refused, shows: own},
-			{purpose: toLook, shown: own, want: healthy, shows: own, event: EventRecovered},
+			{purpose: purposeTest, first: true, shown: own - 1, want: healthy, shows: own},
+			{purpose: purposeRead, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
+			{purpose: purposeChange, shown: own, refused: true, seen: 501, want: refused, shows: own},
+			{purpose: purposeRead, shown: own, want: healthy, shows: own, event: EventRecovered},
 		},
 		"a change is refused first, and questions are as well": {
-			{purpose: toLook, shown: own, want: healthy, shows: own},
-			{purpose: toChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
-			{purpose: toAsk, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
+			{purpose: purposeRead, shown: own, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
+			{purpose: purposeTest, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
 		},
 		"looks at the terms of changes only, and obeyed another one": {
-			{purpose: toAsk, first: true, shown: own - 1, want: healthy, shows: own},
-			{purpose: toChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
-			{purpose: toAsk, shown: own, want: healthy, shows: above, event: EventClaimed},
-			{purpose: toChange, shown: above, want: healthy, shows: above},
+			{purpose: purposeTest, first: true, shown: own - 1, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
+			{purpose: purposeTest, shown: own, want: healthy, shows: above, event: EventClaimed},
+			{purpose: purposeChange, shown: above, want: healthy, shows: above},
 		},
 		"looks at the terms of changes only, and obeyed us before": {
-			{purpose: toChange, shown: own, want: healthy, shows: own},
-			{purpose: toChange, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
-			{purpose: toLook, shown: own, want: refused, shows: own},
-			{purpose: toChange, shown: own, want: healthy, shows: own, event: EventRecovered},
+			{purpose: purposeChange, shown: own, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, refused: true, seen: 500, want: refused, shows: own, event: EventDegraded},
+			{purpose: purposeRead, shown: own, want: refused, shows: own},
+			{purpose: purposeChange, shown: own, want: healthy, shows: own, event: EventRecovered},
 		},
 		"does not say what happened": {
-			{purpose: toLook, shown: own, want: healthy, shows: own},
-			{purpose: toChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
-			{purpose: toAsk, shown: own, silent: true, want: refused, shows: own, event: EventDegraded},
+			{purpose: purposeRead, shown: own, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, refused: true, seen: 500, want: healthy, shows: own, asks: true},
+			{purpose: purposeTest, shown: own, silent: true, want: refused, shows: own, event: EventDegraded},
 		},
 		"does not name the term": {
-			{purpose: toAsk, first: true, shown: own - 1, refused: true, want: healthy, shows: own + step, event: EventClaimed, asks: true},
-			{purpose: toAsk, first: true, shown: own + step - 1, refused: true, want: healthy, shows: 2 * (own + step), asks: true},
-			{purpose: toAsk, first: true, shown: 2*(own+step) - 1, want: healthy, shows: 2 * (own + step)},
+			{purpose: purposeTest, first: true, shown: own - 1, refused: true, want: healthy, shows: own + step, event: EventClaimed, asks: true},
+			{purpose: purposeTest, first: true, shown: own + step - 1, refused: true, want: healthy, shows: 2 * (own + step), asks: true},
+			{purpose: purposeTest, first: true, shown: 2*(own+step) - 1, want: healthy, shows: 2 * (own + step)},
 		},
 		"does not name the term, and looks at those of changes only": {
-			{purpose: toAsk, first: true, shown: own - 1, want: healthy, shows: own},
-			{purpose: toChange, shown: own, refused: true, want: healthy, shows: own, asks: true},
-			{purpose: toAsk, shown: own, want: healthy, shows: own + step, event: EventClaimed},
-			{purpose: toChange, shown: own + step, refused: true, want: healthy, shows: 2 * (own + step)},
-			{purpose: toChange, shown: 2 * (own + step), want: healthy, shows: 2 * (own + step)},
+			{purpose: purposeTest, first: true, shown: own - 1, want: healthy, shows: own},
+			{purpose: purposeChange, shown: own, refused: true, want: healthy, shows: own, asks: true},
+			{purpose: purposeTest, shown: own, want: healthy, shows: own + step, event: EventClaimed},
+			{purpose: purposeChange, shown: own + step, refused: true, want: healthy, shows: 2 * (own + step)},
+			{purpose: purposeChange, shown: 2 * (own + step), want: healthy, shows: 2 * (own + step)},
 		},
 		"always names a newer one": {
-			{purpose: toLook, shown: own, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
-			{purpose: toLook, shown: above, refused: true, seen: above + 1, want: refused, shows: above, event: EventDegraded},
-			{purpose: toChange, shown: above, refused: true, seen: above + 2, want: refused, shows: above},
+			{purpose: purposeRead, shown: own, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
+			{purpose: purposeRead, shown: above, refused: true, seen: above + 1, want: refused, shows: above, event: EventDegraded},
+			{purpose: purposeChange, shown: above, refused: true, seen: above + 2, want: refused, shows: above},
 		},
-		"names an absurd one": {{purpose: toLook, shown: own, refused: true, seen: 1 << 62, want: refused, shows: own, event: EventDegraded}},
-		"names an older one":  {{purpose: toLook, shown: own, refused: true, seen: 2, want: refused, shows: own, event: EventDegraded}},
+		"names an absurd one": {{purpose: purposeRead, shown: own, refused: true, seen: 1 << 62, want: refused, shows: own, event: EventDegraded}},
+		"names an older one":  {{purpose: purposeRead, shown: own, refused: true, seen: 2, want: refused, shows: own, event: EventDegraded}},
 		"is another one, at another address": {
-			{purpose: toChange, shown: own, want: healthy, shows: own},
-			{purpose: toChange, address: "b", shown: own, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
+			{purpose: purposeChange, shown: own, want: healthy, shows: own},
+			{purpose: purposeChange, address: "b", shown: own, refused: true, seen: 500, want: healthy, shows: above, event: EventClaimed},
 		},
 		"is known by another name": {
-			{purpose: toChange, shown: own, want: healthy, shows: own},
-			{purpose: toLook, shown: own, refused: true, seen: own + alias, alias: &alias, want: healthy, shows: own + alias},
-			{purpose: toLook, shown: own + alias, refused: true, seen: 9000, alias: &alias, want: refused, shows: own + alias, event: EventDegraded},
+			{purpose: purposeChange, shown: own, want: healthy, shows: own},
+			{purpose: purposeRead, shown: own, refused: true, seen: own + alias, alias: &alias, want: healthy, shows: own + alias},
+			{purpose: purposeRead, shown: own + alias, refused: true, seen: 9000, alias: &alias, want: refused, shows: own + alias, event: EventDegraded},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,8 +110,8 @@ func TestTermsOfCRMs(t *testing.T) {
 			cfg := tuned()
 			s := play(t, cfg, seed(cfg, "a", unprobed(), noon), begin)
 			for n, a := range answers {
-				told := answeredTerm{
-					purpose: a.purpose, self: "us", own: own, address: a.address, shown: a.shown, due: a.shown,
+				told := termResponse{
+					purpose: a.purpose, self: "us", own: own, address: a.address, sent: a.shown, due: a.shown,
 					refused: a.refused, seen: a.seen, silent: a.silent, alias: a.alias,
 				}
 				if a.first {
@@ -122,8 +122,8 @@ func TestTermsOfCRMs(t *testing.T) {
 				for _, e := range events {
 					event += e.Reason
 				}
-				if got, shows := shown(next), own+next.fence().Base; got != a.want || shows != a.shows || event != a.event || next.asks != a.asks {
-					t.Errorf("answer %d: got %s, shows %d, event %q, asks %t, want %s, %d, %q, %t", n+1, got, shows, event, next.asks, a.want, a.shows, a.event, a.asks)
+				if got, shows := shown(next), own+next.fence().Base; got != a.want || shows != a.shows || event != a.event || next.testPending != a.asks {
+					t.Errorf("answer %d: got %s, shows %d, event %q, asks %t, want %s, %d, %q, %t", n+1, got, shows, event, next.testPending, a.want, a.shows, a.event, a.asks)
 				}
 				if again, _, events := advance(cfg, next, observation{terms: &told}, noon, noon); !a.refused && (again.fence() != next.fence() || len(events) > 0) {
 					t.Errorf("answer %d, the same again: got fence %+v and events %v, want no news", n+1, again.fence(), events)
@@ -146,7 +146,7 @@ func TestSearchForATermEnds(t *testing.T) {
 	claims, changes := 0, 0
 	for range 100 {
 		due := 3 + s.fence().Base
-		next, changed, events := advance(cfg, s, observation{terms: &answeredTerm{purpose: toAsk, self: "us", own: 3, shown: due - 1, due: due, refused: true}}, noon, noon)
+		next, changed, events := advance(cfg, s, observation{terms: &termResponse{purpose: purposeTest, self: "us", own: 3, sent: due - 1, due: due, refused: true}}, noon, noon)
 		for _, e := range events {
 			if e.Reason == EventClaimed {
 				claims++
@@ -158,8 +158,8 @@ func TestSearchForATermEnds(t *testing.T) {
 		}
 		s = next
 	}
-	if got := shown(s); got != "Degraded/TermRefused/closed" || s.asks || s.fence().Base != 0 {
-		t.Errorf("got %s, asks %t, fence %+v, want it given up", got, s.asks, s.fence())
+	if got := shown(s); got != "Degraded/TermRefused/closed" || s.testPending || s.fence().Base != 0 {
+		t.Errorf("got %s, asks %t, fence %+v, want it given up", got, s.testPending, s.fence())
 	}
 	if claims != 1 || changes > 40 {
 		t.Errorf("got %d events and %d records, want one and at most 40", claims, changes)
@@ -205,7 +205,7 @@ func withTerms(w *world, names ...string) map[string]*fenced {
 		crms[name] = &fenced{scripted: w.crm(name)}
 	}
 	w.monitor.deps.Fleet = clients(func(name string) (crm.Client, bool) { c, known := crms[name]; return c, known })
-	w.monitor.deps.Standing = func(term uint64) (string, uint64) { return "us", term }
+	w.monitor.deps.FenceIdentity = func(term uint64) (string, uint64) { return "us", term }
 	return crms
 }
 
@@ -247,7 +247,7 @@ func TestCallsWaitForTheFirstQuestion(t *testing.T) {
 		w.mu.Lock()
 		admitted := w.admitted
 		w.mu.Unlock()
-		if view, _ := w.inventory.Cluster(nth(1)); !w.monitor.Allow(nth(0)) || !w.monitor.Allow(nth(1)) || view.Health.Fence == nil || view.Health.Fence.Base != storage.FenceAbove(900)+markOf("us")-6 {
+		if view, _ := w.inventory.Cluster(nth(1)); !w.monitor.Allow(nth(0)) || !w.monitor.Allow(nth(1)) || view.Health.Fence == nil || view.Health.Fence.Base != storage.FenceAbove(900)+termSaltOf("us")-6 {
 			t.Errorf("recorded: got calls allowed %t, fence %+v", w.monitor.Allow(nth(1)), view.Health.Fence)
 		}
 		if len(admitted) < 3 {
@@ -272,9 +272,9 @@ func TestRefusedTermIsRememberedByTheNextLeader(t *testing.T) {
 		stop := w.lead()
 		pass(time.Minute)
 		outranked := &crm.CallError{Class: crm.ClassFenced, Status: 409, Term: 900}
-		w.monitor.Heard(nth(0), time.Now(), 1, true, nil)
-		w.monitor.Heard(nth(0), time.Now(), 1, false, outranked)
-		w.monitor.Heard(nth(1), time.Now(), 1, true, errors.New("no answer")) // says nothing about terms
+		w.monitor.ObserveTermResult(nth(0), time.Now(), 1, true, nil)
+		w.monitor.ObserveTermResult(nth(0), time.Now(), 1, false, outranked)
+		w.monitor.ObserveTermResult(nth(1), time.Now(), 1, true, errors.New("no answer")) // says nothing about terms
 		pass(time.Minute)
 		w.want(nth(0), "Degraded/TermRefused/closed")
 		w.want(nth(1), healthy)
@@ -285,13 +285,13 @@ func TestRefusedTermIsRememberedByTheNextLeader(t *testing.T) {
 		defer w.lead()()
 		pass(time.Minute)
 		w.want(nth(0), "Degraded/TermRefused/closed")
-		w.monitor.Heard(nth(0), time.Now(), 2, true, outranked)
+		w.monitor.ObserveTermResult(nth(0), time.Now(), 2, true, outranked)
 		pass(time.Minute)
 		w.want(nth(0), "Degraded/TermRefused/closed")
 		if view, _ := w.inventory.Cluster(nth(0)); view.Health.Fence == nil || view.Health.Fence.Base != 0 {
 			t.Errorf("fence: got %+v, want no claim of a cluster that was taken over", view.Health.Fence)
 		}
-		w.monitor.Heard(nth(0), time.Now(), 2, true, nil)
+		w.monitor.ObserveTermResult(nth(0), time.Now(), 2, true, nil)
 		pass(time.Second)
 		w.want(nth(0), healthy)
 		if got, want := w.events(nth(0)), "ClusterConnected ClusterDegraded ClusterRecovered"; got != want {
@@ -310,7 +310,7 @@ func TestClaimsNeverMeet(t *testing.T) {
 	shown := map[uint64]string{}
 	for _, self := range []string{"a", "b", "c"} {
 		var s state
-		s.takeTerm(answeredTerm{purpose: toAsk, self: self, mark: markOf(self), own: 4, due: 4, shown: 1, refused: true, seen: 500}, time.Time{})
+		s.takeTerm(termResponse{purpose: purposeTest, self: self, salt: termSaltOf(self), own: 4, due: 4, sent: 1, refused: true, seen: 500}, time.Time{})
 		term := 4 + s.fence().Base
 		if before, taken := shown[term]; taken || term <= 500 {
 			t.Errorf("%s shows term %d, as %q does", self, term, before)
@@ -323,12 +323,12 @@ func TestClaimsNeverMeet(t *testing.T) {
 // may have the same one.
 func TestLooksDoNotAnswerTheQuestion(t *testing.T) {
 	t.Parallel()
-	s := state{obedience: obedience{asks: true}}
-	s.takeTerm(answeredTerm{purpose: toLook, self: "a", own: 4, due: 4, shown: 4}, time.Time{})
-	if fence := s.fence(); fence.Holder != "" || !s.asks {
-		t.Errorf("got %+v, and asks %v", fence, s.asks)
+	s := state{termAcceptance: termAcceptance{testPending: true}}
+	s.takeTerm(termResponse{purpose: purposeRead, self: "a", own: 4, due: 4, sent: 4}, time.Time{})
+	if fence := s.fence(); fence.Holder != "" || !s.testPending {
+		t.Errorf("got %+v, and asks %v", fence, s.testPending)
 	}
-	s.takeTerm(answeredTerm{purpose: toAsk, self: "a", own: 4, due: 4, shown: 1, refused: true, seen: 4}, time.Time{})
+	s.takeTerm(termResponse{purpose: purposeTest, self: "a", own: 4, due: 4, sent: 1, refused: true, seen: 4}, time.Time{})
 	if fence := s.fence(); fence.Holder != "a" || fence.Base == 0 {
 		t.Errorf("after the answer: got %+v, want that it goes above", fence)
 	}
@@ -350,9 +350,9 @@ func TestLateAnswerOfTheFormerCRM(t *testing.T) {
 		w.put(nth(0), func(c *model.Cluster) { c.BaseURL = "http://elsewhere.example" })
 		w.sync()
 		pass(time.Second)
-		w.monitor.Heard(nth(0), began, 1, true, nil)
+		w.monitor.ObserveTermResult(nth(0), began, 1, true, nil)
 		pass(time.Second)
-		w.monitor.Heard(nth(0), time.Now(), 1, true, &crm.CallError{Class: crm.ClassFenced, Status: 409, Term: 900})
+		w.monitor.ObserveTermResult(nth(0), time.Now(), 1, true, &crm.CallError{Class: crm.ClassFenced, Status: 409, Term: 900})
 		pass(time.Minute)
 		w.want(nth(0), healthy)
 		if got, want := w.events(nth(0)), "ClusterConnected "+EventClaimed; got != want {

@@ -36,9 +36,9 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 		s.takeMiss(cfg, o, now)
 	}
 	s.settle(cfg, now, wall)
-	if s.health.Status != s.told && !s.isQuiet() {
-		events = append(events, transition(s.told, s.health, s.name, !s.known, wall))
-		s.told, s.known = s.health.Status, s.known || !s.health.LastSeen.IsZero()
+	if s.health.Status != s.announced && !s.isQuiet() {
+		events = append(events, transition(s.announced, s.health, s.name, !s.known, wall))
+		s.announced, s.known = s.health.Status, s.known || !s.health.LastSeen.IsZero()
 	}
 	events = append(events, offlineEvents(before.OfflineStart, s.health.OfflineStart, s.name, wall)...)
 	return s, significant(s.recorded, s.health), events
@@ -47,7 +47,7 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 // becomeUnusable handles a cluster that this node cannot call. That says nothing about the cluster
 // itself, so no failure is counted and no circuit is needed.
 func (s *state) becomeUnusable(o observation, now time.Time) {
-	s.probes, s.calls, s.good = row{}, row{}, 0
+	s.probes, s.calls, s.good = failureStreak{}, failureStreak{}, 0
 	s.circuit, s.silentSince = "", time.Time{}
 	s.take(verdict{model.ClusterUnknown, o.reason, o.message}, now)
 }
@@ -55,20 +55,20 @@ func (s *state) becomeUnusable(o observation, now time.Time) {
 // takeReport handles an answered probe.
 func (s *state) takeReport(cfg Config, o observation, now, wall time.Time) {
 	lost := s.raw.reason == ReasonProbeFailed
-	s.probes, s.silentSince = row{}, time.Time{}
+	s.probes, s.silentSince = failureStreak{}, time.Time{}
 	s.good++
 	s.takeFigures(o.report)
 	s.health.LastSeen = wall
 	switch {
 	case s.allowed():
 		s.circuit = model.CircuitClosed
-	case s.good < confirmations && !s.anew:
+	case s.good < confirmations && !s.settingsChanged:
 		s.circuit = model.CircuitHalfOpen
 	default:
-		s.circuit, s.closedAt, s.calls = model.CircuitClosed, now, row{}
+		s.circuit, s.closedAt, s.calls = model.CircuitClosed, now, failureStreak{}
 	}
-	first := s.raw.uncertain() || s.anew
-	s.anew = false
+	first := s.raw.uncertain() || s.settingsChanged
+	s.settingsChanged = false
 	target := assess(cfg, o.report, o.took)
 	if target.same(s.raw) {
 		s.raw.message, s.seen = target.message, 0
@@ -79,8 +79,8 @@ func (s *state) takeReport(cfg Config, o observation, now, wall time.Time) {
 	}
 	s.candidate = target
 	s.seen++
-	// These are accepted at once: a cluster's first report, bad news that cannot be a glitch, and
-	// any report from a lost cluster that is back.
+	// Three kinds of report need no confirmation by a second probe: a cluster's first report, a report that no node is
+	// ready, and any report from a lost cluster that answers steadily again.
 	atOnce := first || target.reason == ReasonNoReadyNodes || lost && s.good >= confirmations
 	if atOnce || s.seen >= confirmations {
 		s.take(target, now)
@@ -102,12 +102,13 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	if isOver || wasOpen {
 		s.open(cfg, now)
 	}
-	isAwaited := o.agent != nil && !o.definite && now.Sub(s.silentSince) < cfg.Patience()
+	isAwaited := o.agent != nil && !o.definite && now.Sub(s.silentSince) < cfg.SiteGracePeriod()
 	switch {
 	case isOver && (!isAwaited || s.raw.status == model.ClusterUnhealthy):
 		s.take(verdict{model.ClusterUnhealthy, ReasonProbeFailed, o.message}, now)
 	case wasOpen && !isOver:
-		// The dispatcher's calls opened the circuit, or a single probe was answered.
+		// Keep the status. The circuit is open although the failures are below the threshold: the dispatcher's calls
+		// opened it, or one answered probe has reset the count.
 	case s.raw.uncertain():
 		s.take(verdict{model.ClusterUnknown, ReasonProbeFailed, o.message}, now)
 	case (isOver || s.probes.count >= confirmations) && s.raw.status != model.ClusterUnhealthy:
@@ -121,13 +122,14 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	if o.outcome == answered {
 		if s.health.LastSeen.IsZero() {
-			// Only a probe looks for access to Kubernetes. A plan that took this answer for a lack of
-			// access would keep a class's objects in memory for good.
+			// Only a probe finds out whether we have access to the cluster's Kubernetes, and none has been answered
+			// yet. If the planner concluded that there is no access, it would keep a class's objects in memory
+			// permanently, instead of on a volume.
 			s.health.AccessUnknown = true
 		}
 		s.health.LastSeen, s.silentSince = wall, time.Time{}
 		if s.allowed() {
-			s.calls, s.probes.score = row{}, 0
+			s.calls, s.probes.score = failureStreak{}, 0
 		}
 		return
 	}
@@ -153,7 +155,7 @@ func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 // While the circuit is open there are no calls, so failures do not expire.
 func (s *state) forgetOldCalls(cfg Config, now time.Time) {
 	if s.allowed() && now.Sub(s.callFailedAt) > 2*cfg.Interval+cfg.Timeout {
-		s.calls = row{}
+		s.calls = failureStreak{}
 	}
 }
 
@@ -175,7 +177,7 @@ func (s *state) open(cfg Config, now time.Time) {
 	s.circuit, s.openedAt, s.good, s.seen = model.CircuitOpen, now, 0, 0
 }
 
-// take makes v the verdict.
+// take makes v the cluster's undamped verdict, and counts a change of status toward flapping.
 func (s *state) take(v verdict, now time.Time) {
 	// A status that an earlier leader pinned because of flapping is not a real verdict, so
 	// replacing it does not count as a change.
@@ -204,7 +206,7 @@ func (s *state) settle(cfg Config, now, wall time.Time) {
 	last, first := s.changes[flapChanges-1].at, s.changes[0].at
 	window := flapWindow * cfg.Interval
 	if s.health.Agent != nil {
-		window += 2 * cfg.Patience()
+		window += 2 * cfg.SiteGracePeriod()
 	}
 	flapping := s.held != "" || !first.IsZero() && now.Sub(first) <= window
 	if flapping && (now.Sub(last) >= calmAfter*cfg.Interval || s.raw.uncertain()) {
@@ -223,7 +225,7 @@ func (s *state) settle(cfg Config, now, wall time.Time) {
 	} else {
 		s.held = ""
 	}
-	shown = outrankedBy(shown, s.outranked)
+	shown = withTermRefusal(shown, s.refusalReason)
 	if shown.status != s.health.Status || s.health.Since == nil {
 		s.health.Since = &wall
 	}

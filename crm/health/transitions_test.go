@@ -383,7 +383,7 @@ func TestLeaderChangeKeepsWhatIsRecorded(t *testing.T) {
 		play(t, cfg, seed(cfg, "a", recorded, noon), join(times(14, held), []step{over}))
 		// Stable time under earlier leaders counts. Otherwise a cluster might never become healthy.
 		successor := seed(cfg, "a", recorded, noon)
-		successor.recallCalm(noon.Add(10 * cfg.Interval))
+		successor.restoreFlapTimer(noon.Add(10 * cfg.Interval))
 		play(t, cfg, successor, join(times(4, held), []step{over}))
 	})
 }

@@ -168,7 +168,7 @@ func TestFailuresOfRealCRMs(t *testing.T) {
 // seconds.
 func TestRefusedConnectionIsKnownInBothProtocols(t *testing.T) {
 	t.Parallel()
-	s := sim.StartFor(t, sim.Config{Name: "a"})
+	s := sim.StartForTest(t, sim.Config{Name: "a"})
 	s.SetFaults(sim.Faults{Refuse: true})
 	for protocol, url := range map[model.ClusterProtocol]string{model.ProtocolHTTP: s.URL(), model.ProtocolGRPC: s.GRPCURL()} {
 		fleet, err := crm.NewFleet(crm.DefaultConfig(), metrics.NewSet(), nil)

@@ -14,19 +14,22 @@ import (
 )
 
 const (
-	// vitalsIntervals makes every fourth probe of a healthy site ask for its vitals: once a minute, by default.
+	// vitalsIntervals is the minimum time between requests for a site's vitals (disk usage, clock offset and pod
+	// evictions), as a multiple of Config.Interval. So every fourth probe of a healthy site asks for them: once a
+	// minute, by default.
 	vitalsIntervals = 18
-	// A figure needs attention from the first limit, until it is back at the second. So a figure that hovers causes
-	// no writes. The kubelet evicts pods at 85 to 95 %.
+	// An alarm begins at the From limit, and ends when the value is back at the Until limit. So a value that hovers
+	// around one limit causes no writes. The disk limits are percentages; the kubelet evicts pods at 85 to 95 %.
 	diskLowFrom, diskLowUntil       = 80, 75
 	clockWrongFrom, clockWrongUntil = 5 * time.Minute, 4 * time.Minute
 )
 
 // vitalAlarm is one way in which the vitals of a site need attention.
 type vitalAlarm struct {
-	// text is empty if all is well.
+	// text returns the alarm's message, or "" if the alarm is off.
 	text func(*model.SiteVitals) string
-	// begins and ends are the reasons of its events, and relief is the message of the second.
+	// begins and ends are the reasons of the events for the start and the end of the alarm. relief is the message of
+	// the event for the end.
 	begins, ends, relief string
 }
 
@@ -53,8 +56,9 @@ func clockAdvice(v *model.SiteVitals) string {
 	return "its clock is " + v.ClockText() + ": check the machine's time service"
 }
 
-// judgeVitals returns the vitals that follow from an answer. before may be nil.
-func judgeVitals(before *model.SiteVitals, found kube.Vitals, at time.Time) *model.SiteVitals {
+// evaluateVitals converts what an agent has reported into the site's vitals, and sets the alarms. before holds the
+// previous vitals, and may be nil.
+func evaluateVitals(before *model.SiteVitals, found kube.Vitals, at time.Time) *model.SiteVitals {
 	before = cmp.Or(before, &model.SiteVitals{})
 	v := &model.SiteVitals{At: at, ClockAhead: int64(found.ClockAhead / time.Second), EvictedFor: printable(found.EvictedFor, maxVersion)}
 	v.Images = model.SiteImages{CRM: printable(found.Images.CRM, maxName), Guard: printable(found.Images.Guard, maxName)}
@@ -96,7 +100,8 @@ func vitalEvents(before, now *model.SiteVitals, name string) (events []model.Eve
 	return events
 }
 
-// askVitals follows a probe that has found a site's agent connected, whether or not the CRM has answered.
+// askVitals requests a site's vitals if they are due. It is called after each probe that has found the agent connected,
+// whether or not the CRM has answered.
 func (r *run) askVitals(ctx context.Context, e *entry, cluster string) {
 	r.mu.Lock()
 	isDue := time.Since(e.vitalsAsked) >= vitalsIntervals*r.m.cfg.Interval
@@ -108,15 +113,16 @@ func (r *run) askVitals(ctx context.Context, e *entry, cluster string) {
 		return
 	}
 	client, _ := r.m.deps.Fleet.Client(cluster)
-	if kubernetes := crm.Reach(client).Kubernetes; kubernetes != nil {
-		// After a failure, the age of the former figures tells.
-		if found, err := kubernetes.Vitals(ctx); err == nil && r.takeVitals(e, found) {
+	if kubernetes := crm.AccessOf(client).Kubernetes; kubernetes != nil {
+		// An error is ignored: the previous vitals stay, and their timestamp shows that they are old.
+		if found, err := kubernetes.SiteVitals(ctx); err == nil && r.takeVitals(e, found) {
 			r.m.deps.VolumesChanged(cluster)
 		}
 	}
 }
 
-// takeVitals reports whether the report of some guard has changed.
+// takeVitals stores a site's new vitals, and queues events for the alarms that have begun or ended. It reports whether
+// the report of any guard has changed.
 func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -125,18 +131,19 @@ func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 		return false
 	}
 	before := s.health.Vitals
-	e.written, e.writtenAt = found.Written, e.vitalsAsked
-	s.health.Vitals = judgeVitals(before, found, r.m.now())
+	e.written, e.writtenAt = found.WriteFingerprints, e.vitalsAsked
+	s.health.Vitals = evaluateVitals(before, found, r.m.now())
 	if events := vitalEvents(before, s.health.Vitals, s.name); len(events) > 0 {
 		r.events, r.dirty[s.name] = append(r.events, events...), true
 		wait.Wake(r.record)
 	}
 	r.m.metrics.showVitals(s.name, s.health.Vitals)
-	guardsChanged, e.guards = e.guards != found.Guards, found.Guards
+	guardsChanged, e.guards = e.guards != found.GuardsDigest, found.GuardsDigest
 	return guardsChanged
 }
 
-// Vitals returns those of all sites while this node leads. The caller must not change them.
+// Vitals returns the vitals of all sites by name. The map is empty on a node that is not the leader. The caller must
+// not change the values.
 func (m *Monitor) Vitals() map[string]*model.SiteVitals {
 	all := map[string]*model.SiteVitals{}
 	if r := m.running.Load(); r != nil {
@@ -151,9 +158,10 @@ func (m *Monitor) Vitals() map[string]*model.SiteVitals {
 	return all
 }
 
-// Written returns what a site has last reported about writes to a claim (tunnel.GuardReport.Written), and a time before
-// that report. Only the leader knows it.
-func (m *Monitor) Written(cluster, claim string) (written string, at time.Time) {
+// WriteMarker returns the last write marker that a site has reported for a claim, and when that report was requested.
+// The marker (tunnel.GuardReport.WriteFingerprint) stays the same only while the data grid writes nothing. Only the leader knows
+// it.
+func (m *Monitor) WriteMarker(cluster, claim string) (written string, at time.Time) {
 	if r := m.running.Load(); r != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -164,7 +172,7 @@ func (m *Monitor) Written(cluster, claim string) (written string, at time.Time) 
 	return "", time.Time{}
 }
 
-// LearnVitals gives View the leader's Vitals, on a node that does not lead.
+// LearnVitals stores the result of the leader's Vitals on a follower, so that View can show current values there.
 func (m *Monitor) LearnVitals(all map[string]*model.SiteVitals) { m.learned.Store(&all) }
 
 // newerVitals returns the newer of two, either of which may be nil.

@@ -37,7 +37,7 @@ func TestOnlyCrossingsOfVitalsAreWritten(t *testing.T) {
 		{kube.Vitals{Vitals: tunnel.Vitals{EvictedFor: "disk"}}, "PodsEvicted", "disk is almost full"},
 		{kube.Vitals{}, "EvictionEnded", ""},
 	} {
-		now, reasons := judgeVitals(before, step.found, time.Unix(int64(i), 0)), ""
+		now, reasons := evaluateVitals(before, step.found, time.Unix(int64(i), 0)), ""
 		for _, event := range vitalEvents(before, now, "edge") {
 			reasons += event.Reason
 		}
@@ -58,7 +58,7 @@ func TestAdviceHidesItsClaim(t *testing.T) {
 	t.Parallel()
 	var found kube.Vitals
 	found.Disk = &model.SiteDisk{DiskSpace: model.DiskSpace{Used: 90, Free: 10}, Claim: "layoffs"}
-	whole := model.ClusterHealth{Status: model.ClusterHealthy, Vitals: judgeVitals(nil, found, time.Now())}
+	whole := model.ClusterHealth{Status: model.ClusterHealthy, Vitals: evaluateVitals(nil, found, time.Now())}
 	whole.Trouble = model.WorstTrouble("shop", whole, nil)
 	shown, err := json.Marshal(whole.WithoutClaim())
 	if err != nil || strings.Contains(string(shown), "layoffs") || strings.Count(string(shown), "the disk of a claim is 90 % full") != 2 {

@@ -167,7 +167,7 @@ func inWorld(t *testing.T, change func(cfg *Config, deps *Deps), clusters int, t
 			w.crm(nth(n))
 			w.put(nth(n), nil)
 		}
-		cfg, deps := tuned(), Deps{Store: w.store, Fleet: w, Inventory: w.inventory, Metrics: w.metrics, Admitted: func(cluster string) {
+		cfg, deps := tuned(), Deps{Store: w.store, Fleet: w, Inventory: w.inventory, Metrics: w.metrics, OnCallsAllowed: func(cluster string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.admitted = append(w.admitted, cluster)

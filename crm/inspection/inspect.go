@@ -12,10 +12,11 @@ import (
 
 // These are multiples of Config.Delay.
 const (
-	// failingDelays is how long probes must fail before that is recorded. A gateway needs a moment for a new route.
+	// failingDelays is how long probes through the gateway must fail before the failure is recorded. A gateway needs a
+	// moment to learn a new route.
 	failingDelays = 3
-	// unwatchedDelays is the time between inspections while no watch reports changes. repeatDelays is the
-	// longest time between them while something is wrong.
+	// unwatchedDelays is the time between inspections while the cluster has no working watch. repeatDelays is the
+	// longest time between inspections while something is wrong.
 	unwatchedDelays, repeatDelays = 4, 40
 )
 
@@ -24,23 +25,25 @@ type trackedUnit struct {
 	// key never changes. name is the unit's kube.RuntimeName.
 	key  UnitKey
 	name string
-	// due is zero until the unit has run. asked is when a change last asked for an inspection.
+	// due is the time of the next inspection, and zero until the unit has run. asked is when a change last triggered an
+	// inspection.
 	due, asked time.Time
-	// process is that of the data grid at the last look.
+	// process identifies the data grid's process that Observe last saw, so that a restart is noticed.
 	process string
-	// failingSince is the first of the failed probes in a row, or zero. isDoubtful means that those could not tell why.
+	// failingSince is when the current series of failed gateway probes began, or zero. isDoubtful means that these
+	// probes were inconclusive.
 	failingSince time.Time
 	isDoubtful   bool
-	// gatewayFailure and obstacles are nil until this run has a verdict.
+	// gatewayFailure and obstacles are the findings of inspections. Each is nil until this leader has a result for it.
 	gatewayFailure *string
 	obstacles      *[]model.OfflineObstacle
-	// These are from the unit's record. A verdict that equals them needs no reconcile.
+	// These fields are copied from the unit's record. Findings that equal the recorded ones need no reconcile.
 	isDeleting        bool
 	recordedFailure   string
 	recordedObstacles []model.OfflineObstacle
 }
 
-// follow notes what the unit's record says.
+// follow copies the fields that inspections compare with from the unit's record.
 func (u *trackedUnit) follow(record *model.UnitStatus) {
 	u.isDeleting, u.recordedFailure, u.recordedObstacles = record.Phase == model.UnitDeleting, record.GatewayFailure, record.OfflineObstacles()
 }
@@ -81,7 +84,7 @@ func (x *Inspector) runInspections(ctx context.Context, w *clusterWatch) {
 		}
 		next := x.nextInspection(w)
 		if next <= 0 {
-			x.deps.InTurn(ctx, w.cluster, func() { x.inspect(ctx, w.cluster, x.dueInspections(w)) })
+			x.deps.RunLimited(ctx, w.cluster, func() { x.inspect(ctx, w.cluster, x.dueInspections(w)) })
 		}
 		timer.Reset(next)
 	}
@@ -100,13 +103,13 @@ func (x *Inspector) nextInspection(w *clusterWatch) time.Duration {
 	return next
 }
 
-// dueInspections returns the units to inspect now. Units that are almost due go along, because they share the
-// pods of the platform and the connection to the gateway.
+// dueInspections returns the units to inspect now. It includes units that are almost due, because units that are
+// inspected together share one listing of the platform's pods and one connection to the gateway.
 func (x *Inspector) dueInspections(w *clusterWatch) map[string]*trackedUnit {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	now, period := time.Now(), wait.Jitter(x.cfg.Interval, 0.2)
-	if !w.isLive {
+	if !w.isConnected {
 		period = unwatchedDelays * x.cfg.Delay
 	}
 	units := map[string]*trackedUnit{}
@@ -135,7 +138,7 @@ func (x *Inspector) inspect(ctx context.Context, cluster string, units map[strin
 			}
 		}
 		if x.learnFindings(u, found) {
-			x.deps.Found(u.key.Deployment)
+			x.deps.FindingsChanged(u.key.Deployment)
 		}
 	}
 	if err != nil {
@@ -143,8 +146,8 @@ func (x *Inspector) inspect(ctx context.Context, cluster string, units map[strin
 	}
 }
 
-// learnFindings takes in the result of an inspection, which is nil if there is none. It reports whether the unit's
-// record must change.
+// learnFindings stores the result of a unit's inspection. found is nil if the inspection failed. It reports whether the
+// unit's record must change.
 func (x *Inspector) learnFindings(u *trackedUnit, found *kube.Findings) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -152,17 +155,18 @@ func (x *Inspector) learnFindings(u *trackedUnit, found *kube.Findings) bool {
 	switch {
 	case found == nil:
 		u.failingSince = time.Time{}
-	case found.GatewayFailure == "" && !found.Doubtful:
+	case found.GatewayFailure == "" && !found.Inconclusive:
 		u.failingSince, u.gatewayFailure = time.Time{}, &found.GatewayFailure
-	case u.failingSince.IsZero() || u.isDoubtful != found.Doubtful:
-		u.failingSince, u.isDoubtful = now, found.Doubtful
+	case u.failingSince.IsZero() || u.isDoubtful != found.Inconclusive:
+		u.failingSince, u.isDoubtful = now, found.Inconclusive
 	case now.Sub(u.failingSince) >= failingDelays*x.cfg.Delay:
 		u.gatewayFailure = &found.GatewayFailure // a doubt that lasts ends a report
 	}
 	if found != nil {
 		u.obstacles = &found.Obstacles
 	}
-	// No pod changes when the agent has fetched a module.
+	// Repeat the inspection early after a failure, and while a module is not cached. No watch event tells us when the
+	// agent has fetched a module.
 	if found == nil || !u.failingSince.IsZero() || slices.ContainsFunc(found.Obstacles, isNotCached) {
 		if due := now.Add(u.pause(now, x.cfg.Delay)); due.Before(u.due) {
 			u.due = due
@@ -171,8 +175,8 @@ func (x *Inspector) learnFindings(u *trackedUnit, found *kube.Findings) bool {
 	return u.hasNews()
 }
 
-// pause returns the time until an inspection is repeated. Unless a failure is about to be recorded, it doubles,
-// because a site may pay for its traffic.
+// pause returns the time until an inspection is repeated. The pause is short while a gateway failure awaits
+// confirmation. Otherwise it doubles with each repetition, because a site may pay for its traffic.
 func (u *trackedUnit) pause(now time.Time, delay time.Duration) time.Duration {
 	if now.Sub(u.failingSince) < failingDelays*delay {
 		return delay
@@ -187,7 +191,7 @@ func (u *trackedUnit) hasNews() bool {
 
 func isNotCached(o model.OfflineObstacle) bool { return o.Reason == model.ReasonModuleNotCached }
 
-// addTo adds this run's verdicts to a record.
+// addTo copies this leader's findings into a unit's record.
 func (u *trackedUnit) addTo(record *model.UnitStatus) {
 	if u.gatewayFailure != nil {
 		record.GatewayFailure = *u.gatewayFailure

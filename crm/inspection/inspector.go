@@ -19,9 +19,9 @@ type Config struct {
 	// Delay is the time from a change of a unit, the gateway or the router to the inspection of the units. With 0,
 	// nothing is inspected.
 	Delay time.Duration
-	// Interval is the time between inspections while a watch is live, and nothing changes.
+	// Interval is the time between inspections while the cluster's watch is connected and nothing changes.
 	Interval time.Duration
-	// StableAfter is how long a watch must last until its end counts as a first failure again.
+	// StableAfter is how long a watch must last to reset the backoff between failed watches.
 	StableAfter time.Duration
 	// ForbiddenDelay is the pause after Kubernetes has refused a watch for lack of rights.
 	ForbiddenDelay time.Duration
@@ -29,22 +29,25 @@ type Config struct {
 
 // Deps holds what an Inspector calls. All fields are required.
 type Deps struct {
-	// Kubernetes returns that of a cluster if it may be called now, or nil.
+	// Kubernetes returns the client for a cluster's Kubernetes API, or nil if the cluster may not be called now.
 	Kubernetes func(cluster string) crm.Kubernetes
 	// ReadSite returns the record of a cluster's site, or the zero value.
 	ReadSite func(ctx context.Context, cluster string) (storage.Site, error)
-	// InTurn runs a read from a cluster when it is that read's turn, and waits for the end.
-	InTurn func(ctx context.Context, cluster string, read func())
-	// PollInterval is the pause after a cluster could not be called, and RetryDelay that after failed watches.
+	// RunLimited runs read once the limit on concurrent reads from the cluster allows it, and returns when read has
+	// finished.
+	RunLimited func(ctx context.Context, cluster string, read func())
+	// PollInterval returns the pause after a cluster could not be called. RetryDelay returns the pause after a number
+	// of failed watches.
 	PollInterval func(cluster string) time.Duration
 	RetryDelay   func(failures int) time.Duration
-	// UnitChanged takes a hint. WatchChanged is told the units whose watch has begun or ended.
+	// UnitChanged is called when a unit's pods or Deployments have changed. WatchChanged is called with a cluster's
+	// tracked units when its watch begins or ends.
 	UnitChanged  func(UnitKey)
 	WatchChanged func(cluster string, units []UnitKey)
-	// Interrupted is told of a cluster whose watch has lost its connection.
+	// Interrupted is called when the watch of a cluster has lost its connection.
 	Interrupted func(cluster string)
-	// Found is told of a deployment whose records lack some findings.
-	Found func(deployment string)
+	// FindingsChanged is called when the findings for a unit of the deployment differ from the unit's record.
+	FindingsChanged func(deployment string)
 	// Go starts a goroutine that the owner waits for.
 	Go     func(func())
 	Logger *slog.Logger
@@ -76,8 +79,8 @@ func New(cfg Config, deps Deps) *Inspector {
 	return &Inspector{cfg: cfg, deps: deps, watches: map[string]*clusterWatch{}, units: map[UnitKey]*trackedUnit{}}
 }
 
-// Track registers the unit of a call that is about to start, and reports whether a watch of its cluster is live.
-// That watch ends with ctx, or when its last unit is forgotten.
+// Track registers a unit before a call about it starts, and reports whether the watch of its cluster is connected. That
+// watch ends with ctx, or when its last unit is forgotten.
 func (x *Inspector) Track(ctx context.Context, record *model.UnitStatus) (isWatched bool) {
 	key, name := keyOf(record), kube.RuntimeName(cmp.Or(record.CRMID, record.ID))
 	x.mu.Lock()
@@ -94,7 +97,7 @@ func (x *Inspector) Track(ctx context.Context, record *model.UnitStatus) (isWatc
 	u.follow(record)
 	w := x.watchOf(ctx, record.Cluster)
 	w.units[name] = u
-	return w.isLive
+	return w.isConnected
 }
 
 // Forget ends the tracking of a unit.
@@ -117,10 +120,10 @@ func (x *Inspector) UnitsIn(cluster string) []UnitKey {
 	return nil
 }
 
-// Saw takes the verdict of a status call for a record. The first unit that settles starts the watch of its cluster:
-// units on their way are polled, so their hints are of no use. A unit that begins to run is inspected, and so is a
-// new data grid.
-func (x *Inspector) Saw(record *model.UnitStatus, v *unitphase.Verdict) {
+// Observe receives the result of a status call for a unit. It schedules an inspection if the unit begins to run, or if
+// its data grid has a new process. The first unit that is Running or Down starts the watch of its cluster. A watch is
+// of no use earlier, because units in other phases are polled.
+func (x *Inspector) Observe(record *model.UnitStatus, v *unitphase.Verdict) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	w, u := x.watches[record.Cluster], x.units[keyOf(record)]
@@ -139,8 +142,8 @@ func (x *Inspector) Saw(record *model.UnitStatus, v *unitphase.Verdict) {
 	}
 }
 
-// AddFindings adds the findings of inspections to records that are about to be stored. Without findings, those of an
-// earlier leader stay.
+// AddFindings adds the findings of inspections to records that are about to be stored. If this leader has no findings
+// for a unit, the record keeps those of an earlier leader.
 func (x *Inspector) AddFindings(records []model.UnitStatus) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -14,11 +14,12 @@ import (
 type clusterWatch struct {
 	cluster     string
 	start, stop func()
-	// isLive means that every change arrives as a hint.
-	isLive bool
+	// isConnected means that the watch is established, so every change in the cluster is reported to us.
+	isConnected bool
 	// inspectNow wakes runInspections.
 	inspectNow chan struct{}
-	// agent is the process of a site's agent after the last interruption.
+	// agent identifies the process of the site's agent, as read after the last interruption of the watch. A different
+	// value means that the agent has restarted.
 	agent string
 	// units is keyed by kube.RuntimeName.
 	units map[string]*trackedUnit
@@ -32,7 +33,8 @@ func (w *clusterWatch) keys() []UnitKey {
 	return keys
 }
 
-// watchOf returns the watch of a cluster. A new one is not started yet. The caller holds mu.
+// watchOf returns the watch of a cluster, and creates it if there is none. It does not start a new watch. The caller
+// holds mu.
 func (x *Inspector) watchOf(ctx context.Context, cluster string) *clusterWatch {
 	if w := x.watches[cluster]; w != nil {
 		return w
@@ -49,7 +51,7 @@ func (x *Inspector) watchOf(ctx context.Context, cluster string) *clusterWatch {
 	return w
 }
 
-// unwatch takes a unit off its watch, and ends the watch with the last one. The caller holds mu.
+// unwatch removes a unit from its cluster's watch, and stops the watch if no unit is left. The caller holds mu.
 func (x *Inspector) unwatch(u *trackedUnit) {
 	w := x.watches[u.key.Cluster]
 	if w == nil || w.units[u.name] != u {
@@ -63,9 +65,10 @@ func (x *Inspector) unwatch(u *trackedUnit) {
 	x.inspectAgain(w, u.key.Deployment) // the end of a data grid can cost the gateway its route to the successor
 }
 
-// runWatch keeps a watch going until ctx ends. While none is live, the units are polled.
+// runWatch watches a cluster until ctx ends, and reconnects after failures. While the watch is not connected, the
+// Inspector's owner polls the units.
 func (x *Inspector) runWatch(ctx context.Context, w *clusterWatch) {
-	to := kube.Watcher{
+	to := kube.WatchHandlers{
 		Began:           func() { x.setLive(w, true) },
 		Changed:         func(name string) { x.unitChanged(w, name) },
 		PlatformChanged: func() { x.platformChanged(w) },
@@ -88,30 +91,31 @@ func (x *Inspector) runWatch(ctx context.Context, w *clusterWatch) {
 		}
 		failures++
 		pause = x.deps.RetryDelay(failures)
-		if crm.Forbidden(err) {
+		if crm.IsForbidden(err) {
 			pause = x.cfg.ForbiddenDelay
 		}
 	}
 }
 
-// setLive notes that a watch has begun or ended.
+// setLive records that a watch has connected or ended, schedules an inspection of its units, and tells the owner.
 func (x *Inspector) setLive(w *clusterWatch, isLive bool) {
 	x.mu.Lock()
-	w.isLive = isLive
+	w.isConnected = isLive
 	x.inspectAgain(w, "")
 	units := w.keys()
 	x.mu.Unlock()
 	x.deps.WatchChanged(w.cluster, units)
 }
 
-// platformChanged takes a hint about the pods that all units of a cluster need.
+// platformChanged handles a change of a gateway or router pod. All units of the cluster depend on those pods, so all
+// are inspected again.
 func (x *Inspector) platformChanged(w *clusterWatch) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.inspectAgain(w, "")
 }
 
-// unitChanged takes a hint about one unit.
+// unitChanged handles a change of a unit's pods or Deployments. It schedules an inspection, and tells the owner.
 func (x *Inspector) unitChanged(w *clusterWatch, name string) {
 	x.mu.Lock()
 	u := w.units[name]
@@ -124,8 +128,9 @@ func (x *Inspector) unitChanged(w *clusterWatch, name string) {
 	}
 }
 
-// inspectIfAgentIsNew follows an interruption of a watch. A load balancer may cause one every 30 seconds, but only
-// a new agent can have lost its modules.
+// inspectIfAgentIsNew is called after a watch was interrupted. It inspects the site's units again only if the agent has
+// restarted, because only then can the agent have lost its cached modules. A load balancer may interrupt the watch
+// every 30 seconds.
 func (x *Inspector) inspectIfAgentIsNew(ctx context.Context, w *clusterWatch) {
 	if !wait.For(ctx, x.cfg.Delay) {
 		return

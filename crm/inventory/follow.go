@@ -13,13 +13,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// kinds of documents that the inventory is made of.
+// kinds are the kinds of documents that the inventory holds.
 var kinds = []storage.Kind{storage.KindCluster, storage.KindClusterHealth, storage.KindDeployment, storage.KindUnit}
 
-// prefixes under which they are stored, in the same order.
+// prefixes are the key prefixes under which the documents are stored, in the order of kinds.
 var prefixes = []string{storage.ClusterPrefix, storage.ClusterHealthPrefix, storage.DeploymentPrefix, storage.UnitPrefix}
 
-// pageSize is how many documents are read per view. Views must be short.
+// pageSize is how many documents are read in one Store.View call, because no view may stay open for long.
 const pageSize = 256
 
 // follow loads the state, publishes it and applies changes until an error occurs. loaded reports
@@ -43,7 +43,7 @@ func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("catch up with the store: %w", err)
 	}
-	s.keepNotes(i.current.Load())
+	s.keepObservedTimes(i.current.Load())
 	i.former.noteGone(i.current.Load(), s, i.included.Load())
 	i.publish(s, index, nil)
 	i.metrics.loads.Inc()
@@ -65,7 +65,7 @@ func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 // it reached.
 func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *snapshot, target uint64) (uint64, error) {
 	for emptyLooks := 0; ; {
-		events, index, err := i.look(ctx, watcher)
+		events, index, err := i.pollChanges(ctx, watcher)
 		if err != nil {
 			return 0, err
 		}
@@ -80,8 +80,8 @@ func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *sna
 	}
 }
 
-// look returns the changes that the stream has now, without waiting for more.
-func (i *Inventory) look(ctx context.Context, watcher storage.Watcher) ([]storage.Event, uint64, error) {
+// pollChanges returns the changes that the watcher has now, without waiting for more.
+func (i *Inventory) pollChanges(ctx context.Context, watcher storage.Watcher) ([]storage.Event, uint64, error) {
 	lookCtx, cancel := context.WithCancel(ctx)
 	cancel()
 	events, index, err := watcher.Next(lookCtx)
@@ -146,9 +146,9 @@ func (i *Inventory) applyAll(s *snapshot, events []storage.Event) map[string]boo
 	return touched
 }
 
-// put adds a document to the snapshot. No release writes unreadable documents, but if one appears,
-// it is logged and treated as absent so that the rest keeps working. now is zero for a document
-// that may be old.
+// put adds a document to the snapshot. No release writes unreadable documents, but if one appears, it is logged and
+// treated as absent so that the rest keeps working. now is when this node saw the change; it is zero for a document
+// from the initial load, whose age is unknown.
 func (i *Inventory) put(s *snapshot, kind storage.Kind, key string, document []byte, now time.Time) {
 	if err := put(s, kind, key, document, now); err != nil {
 		i.metrics.unreadable.Inc()

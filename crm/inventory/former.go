@@ -13,7 +13,8 @@ import (
 // It holds the newest units, at least formerLimit and at most twice as many.
 type former struct {
 	mu sync.Mutex
-	// newest and before hold the last index at which each unit is known to have had a record.
+	// newest and before map each unit to the last log index at which it is known to have had a record. When newest is
+	// full, it replaces before.
 	newest, before map[string]uint64
 }
 
@@ -57,8 +58,8 @@ func (f *former) noteGone(before, next *snapshot, index uint64) {
 	})
 }
 
-// Recorded reports whether a unit was recorded for any cluster at an index or later, and since this
-// node started. It also returns false if the unit has been forgotten.
+// Recorded reports whether a unit has a record now, or has had one at the log index since or later. It knows only of
+// the records that were removed after this node started, and only of the newest of those, see former.
 func (i *Inventory) Recorded(unit string, since uint64) bool {
 	return len(i.FindUnit(unit)) > 0 || i.former.has(unit, since)
 }

@@ -23,8 +23,8 @@ type Store interface {
 	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
 }
 
-// Inventory is the materialized view. It is safe for concurrent use, and empty before the first
-// load.
+// Inventory is an in-memory view of the stored clusters, their health and their units. It is safe for concurrent use,
+// and empty before the first load.
 type Inventory struct {
 	store   Store
 	logger  *slog.Logger
@@ -37,12 +37,12 @@ type Inventory struct {
 	// subscribers have been called.
 	included atomic.Uint64
 
-	// mu guards what follows.
+	// mu guards the fields below.
 	mu sync.Mutex
 	// advanced is closed and replaced whenever included is refreshed.
 	advanced chan struct{}
-	// interrupt cancels the wait for the next change, so that the watcher reports its current
-	// index. It is nil while nothing waits. poked saves an interruption for the next wait.
+	// interrupt cancels Run's wait for the next change, so that the watcher reports its current index. It is nil while
+	// Run is not waiting. poked means that an interruption was requested, and makes the next wait return at once.
 	interrupt   context.CancelFunc
 	poked       bool
 	subscribers []*subscriber
@@ -110,8 +110,8 @@ func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
 		}
 		select {
 		case <-advanced:
-			// A store may show a state a moment before it announces the changes, so one check may
-			// have come too early.
+			// A store may serve a state a moment before its watchers get the changes. So Run may have checked too
+			// early; pause, and try again.
 			if i.included.Load() < index {
 				wait.For(ctx, time.Millisecond)
 			}

@@ -22,7 +22,7 @@ func TestBeginningOfAStatusIsNotedByTheOwnClock(t *testing.T) {
 		t.Helper()
 		w.sync()
 		view, _ := w.inventory.Cluster(name)
-		return view.Noted
+		return view.StatusObservedAt
 	}
 	if got := noted("a"); !got.IsZero() {
 		t.Errorf("a status that is older than the inventory: got it noted at %v, want not at all", got)
@@ -56,14 +56,14 @@ func TestReloadForgetsNoBeginnings(t *testing.T) {
 	w.must(health("a", model.ClusterUnhealthy, nil))
 	wantTruth(t, i, w.Store)
 	before, _ := i.Cluster("a")
-	if before.Noted.IsZero() {
+	if before.StatusObservedAt.IsZero() {
 		t.Fatal("the status was not noted")
 	}
 	store.forget.Store(1)
 	w.must(health("b", model.ClusterUnhealthy, nil))
 	wantTruth(t, i, w.Store)
 	after, _ := i.Cluster("a")
-	if !after.Noted.Equal(before.Noted) || store.watches.Load() != 2 {
-		t.Errorf("got it noted at %v after %d loads, want %v after 2", after.Noted, store.watches.Load(), before.Noted)
+	if !after.StatusObservedAt.Equal(before.StatusObservedAt) || store.watches.Load() != 2 {
+		t.Errorf("got it noted at %v after %d loads, want %v after 2", after.StatusObservedAt, store.watches.Load(), before.StatusObservedAt)
 	}
 }

@@ -109,21 +109,22 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 		Availability: v.Health.Availability, Nodes: v.Health.NodeCount, ReadyNodes: v.Health.ReadyNodes,
 		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Capabilities: v.Capabilities(),
 	}
-	cluster.Undetected = v.IsAccessUndetected()
+	cluster.AccessUndetected = v.IsAccessUndetected()
 	if load := v.Health.Load; load != nil {
 		cluster.CPU, cluster.Memory = hundredths(load.CPU), hundredths(load.Memory)
 	}
 	if capacity := v.capacity(); capacity != nil {
 		cluster.Capacity = int(*capacity)
-		// For the planner, 0 means no limit; here it means that nothing is admitted.
+		// The planner reads a capacity of 0 as unlimited, but here it means that the cluster accepts no units. So
+		// report the cluster as cordoned.
 		cluster.Cordoned = cluster.Cordoned || *capacity == 0
 	}
 	return cluster
 }
 
-// Capabilities returns how the cluster's CRM handles its units. Only a CRM that has answered over
-// HTTP is known to implement our own contract, in which a change simply replaces the unit. Until
-// then a CRM is assumed to be the platform's.
+// Capabilities returns how the cluster's CRM handles changes of units. A CRM that has answered over HTTP implements
+// this project's own CRM API, in which a change simply replaces the unit. Any other CRM, including one that has never
+// answered, is assumed to be the OaaS platform's.
 func (v *ClusterView) Capabilities() plan.Capabilities {
 	spoken := !v.Health.LastSeen.IsZero()
 	return plan.Capabilities{

@@ -210,7 +210,7 @@ func ask(i *Inventory) truth {
 		OfClass: map[string][]string{}, Deployments: map[string][]string{}, PlanUnits: map[string]map[string]int{},
 	}
 	for _, view := range i.Clusters() {
-		view.Noted = time.Time{} // each node's own
+		view.StatusObservedAt = time.Time{} // each node's own
 		all.Clusters[view.Spec.Name] = view
 	}
 	note := func(lists map[string][]string, key string, list []string) {

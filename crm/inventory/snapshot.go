@@ -14,8 +14,7 @@ import (
 // snapshot is everything that is known at one index. It is immutable once published; edit creates
 // the next one. Names contain no NUL, so keys joined with NUL sort by their parts.
 type snapshot struct {
-	// clusters by name. An entry may lack its document for a moment, when its
-	// health was read first.
+	// clusters holds the clusters by name. An entry may lack its document for a moment, if its health was read first.
 	clusters *btree.Map[string, *clusterEntry]
 	// counts holds the number of recorded units per cluster, even for clusters that do not exist.
 	// It has no zero entries.
@@ -23,15 +22,16 @@ type snapshot struct {
 	// units is keyed by cluster, deployment and unit; byDeployment by deployment, cluster and unit;
 	// ids by unit id or CRM id, followed by the key of units.
 	units, byDeployment, ids *btree.Map[string, *UnitRef]
-	// ailing has those of units that have an ailment.
+	// ailing holds the subset of units that have a problem (UnitRef.Ailment), with the same keys.
 	ailing *btree.Map[string, *UnitRef]
-	// classes are the deployments' PACKAGE.CLASS.
+	// classes maps each deployment to its PACKAGE.CLASS.
 	classes *btree.Map[string, string]
 	// classUnits counts the units that are not being deleted, by class, cluster and deployment. It
 	// has no zero entries.
 	classUnits *btree.Map[string, int]
 
-	// Computed on first use, and replaced when their inputs change.
+	// base, list and unprobed cache the results for PlanClusters, Clusters and Unprobed. They are computed on first
+	// use, and replaced when their inputs change.
 	base     *once[[]plan.Cluster]
 	list     *once[[]ClusterView]
 	unprobed *once[[]string]
@@ -41,7 +41,7 @@ type snapshot struct {
 type clusterEntry struct {
 	spec   *model.Cluster
 	health *model.ClusterHealth
-	// noted is when the status was seen to begin, see ClusterView.Noted.
+	// noted is when this node saw the status begin, see ClusterView.StatusObservedAt.
 	noted time.Time
 }
 
@@ -61,8 +61,9 @@ func sameStatus(a, b *model.ClusterHealth) bool {
 		(a.Since == b.Since || a.Since != nil && b.Since != nil && a.Since.Equal(*b.Since))
 }
 
-// keepNotes copies the noted times that are still valid from an earlier snapshot.
-func (s *snapshot) keepNotes(before *snapshot) {
+// keepObservedTimes copies from an earlier snapshot the time at which this node saw each cluster's status begin, if
+// that status has not changed.
+func (s *snapshot) keepObservedTimes(before *snapshot) {
 	before.clusters.Scan(func(name string, old *clusterEntry) bool {
 		entry := s.entry(name)
 		if !old.noted.IsZero() && entry.noted.IsZero() && sameStatus(entry.health, old.health) {

@@ -10,12 +10,12 @@ import (
 // point to is shared and must not be changed.
 type ClusterView struct {
 	Spec model.Cluster
-	// Health as recorded; Unknown with reason NotProbed when there is none.
+	// Health is the cluster's recorded health. If none is recorded, it is Unknown with the reason NotProbed.
 	Health model.ClusterHealth
-	// Noted is when this node saw Health.Status begin, on its own monotonic clock. It is zero if
-	// the status began before this node started to watch. Health.Since uses the clock of the leader
-	// at that time.
-	Noted time.Time
+	// StatusObservedAt is when this node saw Health.Status begin, on its own monotonic clock. It is zero if the status
+	// began before this node started to watch. In contrast, Health.Since uses the clock of the node that was the leader
+	// then.
+	StatusObservedAt time.Time
 	// Units counts the units recorded in the cluster, in any phase.
 	Units int
 }
@@ -29,9 +29,11 @@ type UnitRef struct {
 	// CRMID is the CRM's id for the unit. It is empty until the CRM has answered.
 	CRMID string
 	Phase model.UnitPhase
-	// NeedsUplink means that the unit is still wanted, and would not start offline.
+	// NeedsUplink means that the unit would not start while its site is offline. It is false for a unit that is being
+	// deleted.
 	NeedsUplink bool
-	// Ailment is that of the record.
+	// Ailment is the reason of a problem of the unit for which its cluster needs attention, or "". See
+	// model.UnitStatus.Ailment.
 	Ailment string
 }
 
@@ -46,7 +48,7 @@ func (r *UnitRef) ids() []string {
 // view builds a ClusterView; entry must hold a document.
 func (s *snapshot) view(name string, entry *clusterEntry) ClusterView {
 	units, _ := s.counts.Get(name)
-	view := ClusterView{Spec: *entry.spec, Noted: entry.noted, Units: units}
+	view := ClusterView{Spec: *entry.spec, StatusObservedAt: entry.noted, Units: units}
 	if entry.health != nil {
 		view.Health = *entry.health
 	} else {
@@ -89,8 +91,8 @@ func (i *Inventory) ClassOf(deployment string) string {
 	return class
 }
 
-// Infos returns all clusters as lists show them, sorted by name. The caller owns
-// the slice; what its elements point to is shared.
+// Infos returns the summaries of all clusters for the API's cluster list, sorted by name. The caller owns the slice;
+// what its elements point to is shared.
 func (i *Inventory) Infos() []model.ClusterInfo {
 	views := i.Clusters()
 	infos := make([]model.ClusterInfo, len(views))
@@ -100,7 +102,7 @@ func (i *Inventory) Infos() []model.ClusterInfo {
 	return infos
 }
 
-// Info returns the cluster as lists show it.
+// Info returns the summary of the cluster for the API's cluster list.
 func (v *ClusterView) Info() model.ClusterInfo {
 	return model.ClusterInfo{
 		Name: v.Spec.Name, Health: v.Health, BaseURL: v.Spec.BaseURL, Protocol: v.Spec.Protocol,
@@ -137,7 +139,8 @@ func (i *Inventory) UnitsOn(cluster string) []UnitRef {
 	return collect(make([]UnitRef, 0, count), s, cluster)
 }
 
-// Ailments returns the ailment of each deployment that has one in a cluster.
+// Ailments returns the reasons of the problems that units have in a cluster (UnitRef.Ailment), one for each affected
+// deployment.
 func (i *Inventory) Ailments(cluster string) (all []string) {
 	last := ""
 	under(i.current.Load().ailing, func(_ string, ref *UnitRef) bool {

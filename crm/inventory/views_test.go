@@ -105,8 +105,8 @@ func TestPlanClusters(t *testing.T) {
 	}
 	unprobed := "the cluster has not been probed yet"
 	unheard := plan.Capabilities{Platform: true} // the kind of CRM is unknown
-	b := plan.Cluster{Name: "b", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, Units: 3, CPU: -1, Memory: -1, Capabilities: unheard, Undetected: true}
-	c := plan.Cluster{Name: "c", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, CPU: -1, Memory: -1, Cordoned: true, Capabilities: unheard, Undetected: true}
+	b := plan.Cluster{Name: "b", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, Units: 3, CPU: -1, Memory: -1, Capabilities: unheard, AccessUndetected: true}
+	c := plan.Cluster{Name: "c", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, CPU: -1, Memory: -1, Cordoned: true, Capabilities: unheard, AccessUndetected: true}
 	if diff := cmp.Diff([]plan.Cluster{a, b, c}, w.inventory.PlanClusters("")); diff != "" {
 		t.Errorf("all units: want -, got +:\n%s", diff)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file has what an agent does in its own Kubernetes.
+// This file has the calls that a site's agent makes to the Kubernetes in which it runs.
 
 const (
 	// An agent's Deployment has agentApp as its nameLabel, and its cluster's name as clusterAnnotation.
@@ -29,23 +29,26 @@ const (
 
 var namespaces = resource{Version: "v1", Resource: "namespaces"}
 
-// Survey is what an agent finds in its namespace.
-type Survey struct {
+// NamespaceSummary is what an agent finds in its namespace: the installed agent, the units and their modules.
+type NamespaceSummary struct {
+	// UID is the Kubernetes UID of the namespace.
 	UID string
-	// Holder is the cluster of the oldest agent's Deployment, and Agent is that Deployment's name. Both are empty
-	// if there is none.
-	Holder, Agent string
-	// Image is that of the Deployment, or the one that a simulator names.
+	// AgentDeployment is the name of the oldest agent Deployment in the namespace, and AgentCluster is the cluster that
+	// this agent connects. Both are empty if there is no such Deployment.
+	AgentCluster, AgentDeployment string
+	// Image is the image of the agent's Deployment. Without one, it is the image that a simulated cluster names in an
+	// annotation of the namespace.
 	Image tunnel.GuardImage
-	// FormerGuard is the answer of the former agent at tunnel.GuardPath, while an upgrade is not confirmed.
+	// FormerGuard is the guard image that the previous agent reported at tunnel.GuardPath. It is set only while an
+	// upgrade of the agent awaits confirmation.
 	FormerGuard *tunnel.GuardImage
-	// Runtimes are the ClassRuntimes that have a Deployment, and Modules the ids of the cached modules that those
-	// name.
+	// Runtimes are the names of the ClassRuntimes that have a Deployment. Modules are the ids of the WebAssembly
+	// modules that their data grids load from the agent's cache.
 	Runtimes, Modules []string
 }
 
-// Survey reads the namespace and its Deployments.
-func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
+// Summarize reads the namespace and its Deployments, and returns what an agent needs to know of them.
+func (n *Namespace) Summarize(ctx context.Context) (s NamespaceSummary, _ error) {
 	var own struct {
 		Metadata metadata `json:"metadata"`
 	}
@@ -59,7 +62,7 @@ func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
 	}
 	s.UID, s.Image.Image = own.Metadata.UID, own.Metadata.Annotations[tunnel.SimulatedAnnotation]
 	if agent := oldestAgent(all); agent != nil {
-		s.Holder, s.Agent = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
+		s.AgentCluster, s.AgentDeployment = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
 		s.Image = agent.agentImage()
 		if a := agent.attempt(); a.State == model.AgentUpgradeSwitched {
 			s.Image.Image, s.FormerGuard = a.Image, &a.Guard
@@ -88,12 +91,13 @@ func oldestAgent(all []deployment) (oldest *deployment) {
 	return oldest
 }
 
-// agentImage returns the last image of an agent that was confirmed.
+// agentImage returns the image of an agent's Deployment. During an upgrade that is not confirmed yet, it returns the
+// previous image.
 func (d *deployment) agentImage() tunnel.GuardImage {
 	return tunnel.GuardImage{Image: cmp.Or(d.attempt().Former, d.agentContainer().Image), PullSecrets: d.Spec.Template.Spec.ImagePullSecrets}
 }
 
-// RuntimeName returns the name of a unit in Survey.Runtimes.
+// RuntimeName returns the name of the ClassRuntime that the CRM creates for the unit with this id.
 func RuntimeName(id string) string { return runtimeName(id) }
 
 // Proxy passes requests on to the API server, with the namespace's credentials in place of the caller's. It
@@ -126,8 +130,8 @@ func (n *Namespace) Proxy(ctx context.Context) (http.Handler, error) {
 	}, nil
 }
 
-// proxyBuffers gives the proxy a small buffer for each answer. Its own has 32 KiB, which few answers fill, and which a
-// watch holds for minutes.
+// proxyBuffers gives the reverse proxy a small buffer for each response. The default buffer has 32 KiB, which few
+// responses fill, and which a watch holds for minutes.
 type proxyBuffers struct{}
 
 func (proxyBuffers) Get() []byte { return make([]byte, 8<<10) }

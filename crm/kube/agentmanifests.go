@@ -18,13 +18,14 @@ var agentTemplate string
 type AgentManifests struct {
 	model.JoinTicket
 	Cluster, CRMURL string
-	// NoVolume keeps the cache in an emptyDir.
+	// NoVolume keeps the agent's module cache in an emptyDir instead of on a PersistentVolumeClaim.
 	NoVolume bool
-	// NoPriority lets the kubelet evict the agent like any pod.
+	// NoPriority omits the agent's PriorityClass, so the kubelet may evict the agent like any pod.
 	NoPriority bool
-	// NoNetworkPolicy leaves the CRM open to all pods.
+	// NoNetworkPolicy omits the NetworkPolicy that protects the CRM, so all pods can call the CRM.
 	NoNetworkPolicy bool
-	// Kubectl adds the site's consent to the admins' kubectl. TokenOnly leaves out all but that and the Secret.
+	// Kubectl adds the RBAC binding that lets admins run kubectl at the site through the agent. TokenOnly omits all
+	// objects except that binding and the Secret with the token.
 	Kubectl, TokenOnly bool
 }
 

@@ -17,26 +17,31 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file has the control plane's side of an agent's upgrade, and agentwatcher.go the site's. DESIGN.md has the steps.
+// This file has the control plane's part of an agent's upgrade, and agentwatcher.go has the part that runs at the site.
+// DESIGN.md lists the steps.
 
 const (
-	// attemptAnnotation holds an attempt on the agent's Deployment.
+	// attemptAnnotation on the agent's Deployment holds the state of an upgrade, as the JSON of an attempt.
 	attemptAnnotation = "oprc-pm/upgrade"
-	// healthyFor is how long a new agent must have run. patienceForProof allows it several tries on a slow link.
-	healthyFor, patienceForProof = time.Minute, 90 * time.Second
-	// proofLasts limits the proof of an interrupted run, because a token or an authority may have changed since.
-	proofLasts    = 5 * time.Minute
+	// healthyFor is how long a new agent must have run before its upgrade is confirmed. trialConnectTimeout is how long
+	// the new image may take to connect in its trial beside the old agent; it allows several tries on a slow link.
+	healthyFor, trialConnectTimeout = time.Minute, 90 * time.Second
+	// trialValidFor is how long the trial of a new image counts. An interrupted upgrade repeats an older trial, because
+	// a token or a certificate authority may have changed since.
+	trialValidFor = 5 * time.Minute
 	shownLogLines = 5
 )
 
-// attempt is all that is stored about an upgrade. The watchers of other releases read and write it, so only add to it.
+// attempt is all that is stored about an upgrade. Watcher pods (agentwatcher.go) that run other versions of oprc-pm
+// read and write it, so fields may only be added.
 type attempt struct {
 	State model.AgentUpgradeState `json:"state"`
-	// Watcher names the watcher's Deployment. Each attempt has its own.
+	// Watcher is the name of the Deployment of the pod that watches this upgrade, and rolls it back if needed. Each
+	// attempt has its own.
 	Watcher string `json:"watcher"`
 	Image   string `json:"image"`
 	Former  string `json:"former"`
-	// Guard is what the former agent has answered at tunnel.GuardPath.
+	// Guard is the guard image that the previous agent reported at tunnel.GuardPath.
 	Guard   tunnel.GuardImage `json:"guard"`
 	Failure string            `json:"failure,omitempty"`
 	Log     []string          `json:"log,omitempty"`
@@ -58,9 +63,11 @@ func (d *deployment) attempt() (a attempt) {
 
 func (d *deployment) agentContainer() *container { return &d.Spec.Template.Spec.Containers[0] }
 
-// UpgradeAgent takes the next step toward an image. ErrConflict means that the step must be repeated.
+// UpgradeAgent takes the next step of upgrading a site's agent to an image, and returns the upgrade's state.
+// ErrConflict means that the step must be repeated.
 func (n *Namespace) UpgradeAgent(ctx context.Context, image string, dryRun bool) (model.AgentUpgrade, error) {
-	// A watcher is created after its attempt. So if we read it first, and no attempt names it, none ever will.
+	// List the watchers before reading the attempt. A watcher is created only after its attempt is stored, so a listed
+	// watcher that the attempt does not name is obsolete.
 	watchers, err := list[deployment](ctx, n, deployments, nameLabel, watcherApp)
 	if err != nil {
 		return model.AgentUpgrade{}, err
@@ -91,7 +98,7 @@ func (n *Namespace) agentDeployment(ctx context.Context) (*deployment, error) {
 	return nil, invalid("its agent has no Deployment in namespace %s; upgrade it where it runs", n.name)
 }
 
-// agentUpgrade is what one step has read.
+// agentUpgrade holds the agent's Deployment and the stored attempt, as one step of an upgrade has read them.
 type agentUpgrade struct {
 	attempt
 	n     *Namespace
@@ -111,7 +118,7 @@ func (u *agentUpgrade) step(ctx context.Context, image string, watchers []deploy
 	case u.State == model.AgentUpgradeFailed:
 		return u.fail(ctx, u.Failure, u.Log)
 	case u.State == model.AgentUpgradeSwitched && u.Image != image:
-		return u.waitsFor("an earlier upgrade to %s is not confirmed; the site goes back within %v", u.Image, patienceForConfirmation), nil
+		return u.waitsFor("an earlier upgrade to %s is not confirmed; the site goes back within %v", u.Image, confirmationTimeout), nil
 	case u.State == model.AgentUpgradeSwitched:
 		return u.confirm(ctx)
 	case u.agent.agentContainer().Image == image:
@@ -121,7 +128,7 @@ func (u *agentUpgrade) step(ctx context.Context, image string, watchers []deploy
 	case watcher == nil:
 		return u.waitsFor(pullsText, image), u.applyWatcher(ctx, false)
 	}
-	return u.awaitProof(ctx, watcher)
+	return u.awaitTrial(ctx, watcher)
 }
 
 const pullsText = "pulling and trying %s beside the old agent"
@@ -140,18 +147,19 @@ func (u *agentUpgrade) begin(ctx context.Context, image string) (model.AgentUpgr
 	return u.waitsFor(pullsText, image), u.store(ctx, u.Former)
 }
 
-// awaitProof switches the agent once the watcher's pod is ready.
-func (u *agentUpgrade) awaitProof(ctx context.Context, watcher *deployment) (model.AgentUpgrade, error) {
+// awaitTrial switches the agent to the new image once the watcher's pod is ready, which shows that the new image can
+// connect.
+func (u *agentUpgrade) awaitTrial(ctx context.Context, watcher *deployment) (model.AgentUpgrade, error) {
 	own, err := u.n.podsOfDeployment(ctx, watcher)
 	if err != nil {
 		return model.AgentUpgrade{}, err
 	}
 	var uptime time.Duration
 	if len(own) > 0 {
-		uptime = u.n.uptime(&own[0], proofContainer)
+		uptime = u.n.uptime(&own[0], candidateContainer)
 	}
 	switch why := u.n.helperFailure(watcher, own); {
-	case uptime > proofLasts:
+	case uptime > trialValidFor:
 		return u.begin(ctx, u.Image)
 	case anyReady(own):
 		if err := u.n.deleteEndedPods(ctx, u.agent); err != nil {
@@ -159,16 +167,16 @@ func (u *agentUpgrade) awaitProof(ctx context.Context, watcher *deployment) (mod
 		}
 		u.State = model.AgentUpgradeSwitched
 		return u.waitsFor("the new image has passed, and replaces the agent"), u.store(ctx, u.Image)
-	case why != "", uptime > patienceForProof:
-		return u.fail(ctx, "the agent was not changed: "+cmp.Or(why, "the new image starts, but does not connect"), u.n.endOfLog(ctx, own, proofContainer))
+	case why != "", uptime > trialConnectTimeout:
+		return u.fail(ctx, "the agent was not changed: "+cmp.Or(why, "the new image starts, but does not connect"), u.n.endOfLog(ctx, own, candidateContainer))
 	case explain(watcher, own).Reason == model.ReasonPodsRefused: // a LimitRange may ask for requests, and the agent may not read it
 		return u.waitsFor(pullsText, u.Image), u.applyWatcher(ctx, true)
 	}
 	return u.waitsFor(pullsText, u.Image), nil
 }
 
-// confirm ends the upgrade once the new agent has worked for a while. Its pod is the only one, so these requests
-// go through its tunnel.
+// confirm completes the upgrade once the new agent has run for healthyFor. Its pod is then the only agent pod, so these
+// requests also prove that its tunnel works.
 func (u *agentUpgrade) confirm(ctx context.Context) (model.AgentUpgrade, error) {
 	own, err := u.n.podsOfDeployment(ctx, u.agent)
 	switch name := u.agent.agentContainer().Name; {
@@ -211,8 +219,8 @@ func (u *agentUpgrade) store(ctx context.Context, image string) error {
 	return u.patch(ctx, new(string(text)), image)
 }
 
-// patch writes the annotation and the image together, and only if the Deployment is as it was read. So of a
-// confirmation and a return, only one succeeds.
+// patch writes the annotation and the image together, and only if the Deployment has not changed since it was read. So
+// if a confirmation races with a rollback, only one of them succeeds.
 func (u *agentUpgrade) patch(ctx context.Context, annotation *string, image string) error {
 	container := map[string]any{"name": u.agent.agentContainer().Name, "image": image}
 	body, err := json.Marshal(map[string]any{
@@ -229,7 +237,8 @@ func (u *agentUpgrade) patch(ctx context.Context, annotation *string, image stri
 
 func (d *deployment) selector() string { return labels.Set(d.Spec.Selector.MatchLabels).String() }
 
-// podsOfDeployment leaves out the pods that have ended, and those on a lost machine.
+// podsOfDeployment returns the pods of a Deployment. It leaves out pods that have ended, and terminating pods on a
+// machine that no longer answers.
 func (n *Namespace) podsOfDeployment(ctx context.Context, d *deployment) ([]pod, error) {
 	own, err := selected[pod](ctx, n, pods, d.selector())
 	return slices.DeleteFunc(own, func(p pod) bool { return p.Metadata.deleting() && p.onLostMachine() }), err
@@ -244,7 +253,7 @@ func (n *Namespace) uptime(p *pod, container string) time.Duration {
 	return (time.Since(running.StartedAt) + n.clockAhead()).Abs()
 }
 
-// endOfLog returns the last lines of a container in the first pod, if they can be read.
+// endOfLog returns the last log lines of a container in the first of the pods, or nil if they can't be read.
 func (n *Namespace) endOfLog(ctx context.Context, own []pod, container string) (texts []string) {
 	if len(own) == 0 {
 		return nil

@@ -12,20 +12,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A watcher is a pod beside an agent that is being upgraded. It puts the former image back, and needs only the site's
-// own Kubernetes for that.
+// A watcher is a pod that runs beside an agent during its upgrade. If the upgrade is not confirmed in time, the watcher
+// restores the previous image. It needs only the site's own Kubernetes for that.
 
 const (
 	watcherApp = "oprc-pm-upgrade"
-	// proofContainer has the new image, and is ready once that could connect. Both containers watch, if they can.
-	proofContainer, formerContainer = "candidate", "former"
-	// patienceForConfirmation starts over when the watcher does, because a site's clock may be wrong.
-	patienceForConfirmation = 10 * time.Minute
-	watcherInterval         = 5 * time.Second
+	// candidateContainer runs the new image, and becomes ready once that image has connected to the control plane.
+	// formerContainer runs the previous image. Each of them watches the upgrade, if its image supports that.
+	candidateContainer, formerContainer = "candidate", "former"
+	// confirmationTimeout is how long the watcher waits for an upgrade to be confirmed before it rolls back. The time
+	// starts over when the watcher restarts, because a site's clock may be too wrong for a stored deadline.
+	confirmationTimeout = 10 * time.Minute
+	watcherInterval     = 5 * time.Second
 )
 
-// applyWatcher writes the watcher as a copy of the agent's pod, so that it has the same account, files and network.
-// It has either the agent's priority or the agent's requests. With both, it could displace the pod of a class.
+// applyWatcher creates the watcher's Deployment from a copy of the agent's pod, so that the watcher has the same
+// service account, files and network. The watcher gets either the agent's priority or, with withRequests, the agent's
+// resource requests. With both, it could preempt the pod of a class.
 func (u *agentUpgrade) applyWatcher(ctx context.Context, withRequests bool) error {
 	own, err := u.n.podsOfDeployment(ctx, u.agent)
 	if err != nil {
@@ -51,8 +54,8 @@ func (u *agentUpgrade) applyWatcher(ctx context.Context, withRequests bool) erro
 		c["imagePullPolicy"] = "IfNotPresent"
 		return c
 	}
-	proof, former := copyOf(proofContainer, u.Image, "prove"), copyOf(formerContainer, u.Former, "watch")
-	proof["readinessProbe"] = map[string]any{"tcpSocket": map[string]any{"port": ProofPort}, "periodSeconds": 2}
+	proof, former := copyOf(candidateContainer, u.Image, "prove"), copyOf(formerContainer, u.Former, "watch")
+	proof["readinessProbe"] = map[string]any{"tcpSocket": map[string]any{"port": CandidateReadyPort}, "periodSeconds": 2}
 	if !u.Guard.WatchesUpgrades { // it waits for ever, so the kubelet keeps its image
 		former["command"], former["args"] = []any{"oprc-pm", "agent", "await"}, []any{"http://127.0.0.1:1"}
 	}
@@ -64,14 +67,16 @@ func (u *agentUpgrade) applyWatcher(ctx context.Context, withRequests bool) erro
 	return u.n.makeHelper(ctx, u.Watcher, map[string]any{nameLabel: watcherApp, releaseLabel: u.Watcher}, owner, beside(&own[0], spec))
 }
 
-// ProofPort is where a new image listens once it has shown that it could connect.
-const ProofPort = 17481
+// CandidateReadyPort is the port of the readiness probe for a new agent image on trial. The image listens there once it
+// has connected to the control plane.
+const CandidateReadyPort = 17481
 
-// WatchUpgrade is the work of the watcher with this name. It returns when it has deleted the watcher, or when ctx ends.
+// WatchUpgrade is the main loop of the watcher pod whose Deployment has the given name. It rolls the agent back if the
+// upgrade is not confirmed in time. It returns when it has deleted that Deployment, or when ctx ends.
 func (n *Namespace) WatchUpgrade(ctx context.Context, name string, logger *slog.Logger) {
 	w := watcher{n: n, name: name}
 	for wait.For(ctx, watcherInterval) {
-		isOver, err := w.look(ctx)
+		isOver, err := w.checkUpgrade(ctx)
 		if err != nil {
 			logger.Warn("cannot watch the agent's upgrade, will retry", "err", err)
 		} else if isOver {
@@ -87,7 +92,7 @@ type watcher struct {
 	switchedAt time.Time
 }
 
-func (w *watcher) look(ctx context.Context) (isOver bool, _ error) {
+func (w *watcher) checkUpgrade(ctx context.Context) (isOver bool, _ error) {
 	agent, err := w.n.agentDeployment(ctx)
 	if err != nil {
 		return false, err
@@ -101,12 +106,12 @@ func (w *watcher) look(ctx context.Context) (isOver bool, _ error) {
 	case w.switchedAt.IsZero():
 		w.switchedAt = time.Now()
 	}
-	// A return must not depend on these requests.
+	// The rollback below must happen even if these two requests fail.
 	own, err := w.n.podsOfDeployment(ctx, agent)
 	err = cmp.Or(err, w.n.deleteEndedPods(ctx, agent))
 	name := agent.agentContainer().Name
 	switch {
-	case u.State == model.AgentUpgradeSwitched && time.Since(w.switchedAt) >= patienceForConfirmation:
+	case u.State == model.AgentUpgradeSwitched && time.Since(w.switchedAt) >= confirmationTimeout:
 		why := cmp.Or(explain(agent, own).Message, "it did not connect, or the command or the uplink had ended")
 		u.State, u.Log = model.AgentUpgradeFailed, w.n.endOfLog(ctx, own, name)
 		u.Failure = fmt.Sprintf("the site went back to %s, because %s was not confirmed: %s", u.Former, u.Image, shorten(oneLine(why)))

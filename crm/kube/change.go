@@ -30,9 +30,9 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 			return invalid("function %s runs on Knative, where it cannot get secrets; for a new unit with Deployments, set env_templates: {CLUSTER: k8s_deployment}", f.FunctionKey)
 		}
 	}
-	// The CRM rewrites its Deployments on every change of the resource, and the data grid's
-	// Deployment differs each time. So hold the data grid first.
-	if err := n.hold(ctx, u); err != nil {
+	// The CRM rewrites its Deployments on every change of the ClassRuntime, and gives the data grid a different
+	// template each time. So pause the data grid's Deployment first.
+	if err := n.pauseGrid(ctx, u); err != nil {
 		return err
 	}
 	awaitsCRM := false
@@ -46,7 +46,7 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 				return err
 			}
 		}
-		if err := n.soften(ctx, d, port(f)); err != nil {
+		if err := n.addProbeAndPreStop(ctx, d, port(f)); err != nil {
 			return err
 		}
 		if d != nil && model.MeansLatest(d.Spec.Template.Spec.function().Image) && !model.MeansLatest(image(f)) {
@@ -63,7 +63,8 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 		return err
 	}
 	if same {
-		// Somebody has edited the Deployment, and it would stay paused unless the CRM writes it again.
+		// The ClassRuntime is already correct, but somebody has edited a function's Deployment. That Deployment would
+		// stay paused, so make the CRM write it again.
 		return n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 	}
 	spec, meta := splitSecrets(wanted)

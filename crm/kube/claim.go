@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The field manager oprc-pm creates and patches a claim. The claim's name in the data grid's Deployment belongs to
-// oprc-pm-volume (volume.go).
+// The field manager oprc-pm creates and patches the PersistentVolumeClaims. The reference to a claim in the data grid's
+// Deployment is owned by the field manager oprc-pm-volume (volume.go).
 
 var claims = resource{Version: "v1", Resource: "persistentvolumeclaims"}
 
@@ -89,9 +89,9 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit,
 	return none, err
 }
 
-// checkRelease rejects a cluster whose ClassRuntimes lack zenoh_mode. The field was added in the
-// release that writes to disk; with an older CRD, Kubernetes drops it silently. Every account may
-// read the schema.
+// checkRelease returns an error if the cluster's platform is too old to keep objects on disk. It looks for the field
+// zenoh_mode in the schema of ClassRuntimes, because that field was added in the release that writes to disk; with an
+// older CRD, Kubernetes drops it silently. Every account may read the schema.
 func (n *Namespace) checkRelease(ctx context.Context) error {
 	body, err := n.raw.Get().AbsPath("/openapi/v3/apis", classRuntimes.Group, classRuntimes.Version).Timeout(callTimeout).Stream(ctx)
 	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
@@ -110,8 +110,9 @@ func (n *Namespace) checkRelease(ctx context.Context) error {
 
 const diskRelease = "the release of 27 March 2026"
 
-// EnsureClaim creates the claim of a unit, and returns the name of the live one. It replaces a claim only if this
-// package created it for another request or project, and it is still empty.
+// EnsureClaim creates the claim of a unit if it is missing, and returns the name of the claim that the data grid shall
+// mount. It recreates an existing claim only if that is still empty, and this package created it with another size or
+// storage class, or for another project.
 func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (string, error) {
 	c, err := found.live, found.err
 	name, want := cmp.Or(c.Metadata.Name, unit.Volume.Claim), cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
@@ -124,7 +125,8 @@ func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit,
 	case len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != onePod:
 		err = invalid("claim %s must have the access mode %s", name, onePod)
 	case c.oursAndEmpty() && (c.Metadata.Annotations[requestAnnotation] != requestText(want) || found.isForeign()):
-		// The version in the precondition protects a claim that has been bound in the meantime.
+		// deleteClaim passes the resourceVersion as a precondition, so a claim that has been bound in the meantime is
+		// not deleted.
 		err = cmp.Or(n.deleteClaim(ctx, &c), notYet("claim %s was never bound and is being recreated", name))
 	case c.bound() || c.hasSource() || c.oursAndEmpty(): // a write would make any other claim pass for ours
 		err = n.mark(ctx, found, map[string]any{})
@@ -150,7 +152,8 @@ func (n *Namespace) GrowClaim(ctx context.Context, v *model.UnitVolume) error {
 	patch := fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, *v.Request.Size)
 	_, err = n.of(claims).Patch(ctx, c.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
 	if err = n.failed("patch", claims, err); errors.Is(err, ErrInvalid) {
-		// persistentvolumeclaims "NAME" is forbidden: only dynamically provisioned pvc can be resized …
+		// The error reads: persistentvolumeclaims "NAME" is forbidden: only dynamically provisioned pvc can be resized
+		// …
 		why := forbiddenCause(err.Error())
 		return invalid("claim %s cannot grow beyond %s: %s", c.Metadata.Name, c.Spec.Resources.Requests.Storage, cmp.Or(why, err.Error()))
 	}
@@ -174,7 +177,8 @@ func (c *claim) smaller(want *model.VolumeSpec) bool {
 	return want != nil && want.Size != nil && compareSizes(c.Spec.Resources.Requests.Storage, *want.Size) < 0
 }
 
-// requestAnnotation on a claim records which of its values are defaults.
+// requestAnnotation on a claim records the size and storage class that were requested when we created it. So it also
+// shows whether the storage class was left to the default.
 const requestAnnotation = "oprc-pm/request"
 
 func requestText(want *model.VolumeSpec) string {

@@ -13,20 +13,23 @@ import (
 // remembers where the objects are once the unit's record is gone.
 const layoutAnnotation = "oprc-pm/layout"
 
-// ErrOtherLayout matches the ErrNotYet of a claim with objects that a new unit would not open.
-var ErrOtherLayout = errors.New("the claim has another layout")
+// ErrLayoutMismatch means that a claim holds objects that a new unit would not open, because their path, collections or
+// partitions differ. Such an error also matches ErrNotYet.
+var ErrLayoutMismatch = errors.New("the claim has another layout")
 
-// MarkClaim records the path, collections and partitions of a volume, and its owner, on its live claim, if that exists.
+// MarkClaim annotates the claim that a volume uses with the volume's layout (path, collections and partitions) and with
+// its owner. It does nothing if there is no such claim.
 func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume, owner ClaimOwner) error {
 	v.Request = nil
 	layout, _ := json.Marshal(v) // strings and numbers always encode
-	return n.mark(ctx, n.FindClaim(ctx, v.Claim).For(owner), map[string]any{layoutAnnotation: string(layout)})
+	return n.mark(ctx, n.FindClaim(ctx, v.Claim).WithOwner(owner), map[string]any{layoutAnnotation: string(layout)})
 }
 
-// CheckLayout returns ErrOtherLayout unless a volume covers what MarkClaim has recorded.
+// CheckLayout returns ErrLayoutMismatch if a data grid with the volume v would not open all objects of the layout that
+// MarkClaim has recorded on the claim.
 func (f FoundClaim) CheckLayout(v model.UnitVolume) error {
 	c, err := f.live, f.err
-	if err != nil && !hasNoLiveClaim(err) && !LacksRight(err) { // CheckVolume explains those
+	if err != nil && !hasNoLiveClaim(err) && !IsMissingPermission(err) { // CheckVolume explains those
 		return err
 	}
 	var old model.UnitVolume
@@ -35,6 +38,6 @@ func (f FoundClaim) CheckLayout(v model.UnitVolume) error {
 	if !marked || v.Covers(&old) {
 		return nil
 	}
-	return &Error{Kind: ErrNotYet, Err: ErrOtherLayout, Message: fmt.Sprintf("the claim has objects that the deployment would not open: %s of %s in %s; restore those settings, or remove its annotation %s",
+	return &Error{Kind: ErrNotYet, Err: ErrLayoutMismatch, Message: fmt.Sprintf("the claim has objects that the deployment would not open: %s of %s in %s; restore those settings, or remove its annotation %s",
 		model.Counted(int(old.Partitions), "partition"), model.NameList(old.Collections), old.Path, layoutAnnotation)}
 }

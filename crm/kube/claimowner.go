@@ -10,27 +10,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A claim outlives its deployment, and its name says nothing of a project. So it has a mark, which keeps its objects from
-// a deployment of another project. The mark is written for a new unit, whenever the owner in a unit's note changes, and
-// when the last unit leaves. A claim without one, as from release 0.14 or from a user, goes to the first who uses it.
+// A claim outlives its deployment, and its name does not include the project. So annotations record the claim's owner,
+// which keeps a deployment of another project from getting its objects. They are written for a new unit, whenever the
+// owner in a unit's Note changes, and when the last unit leaves. A claim without them, such as one from release 0.14 or
+// one that a user created, goes to the first deployment that uses it.
 
 const (
 	// projectAnnotation on a claim holds ClaimOwner.Project, and ownerAnnotation holds ClaimOwner.Created.
 	projectAnnotation, ownerAnnotation = "oprc-pm/project", "oprc-pm/deployment-created"
 )
 
-// ErrOtherProject matches the ErrNotYet of a claim with the objects of another project.
+// ErrOtherProject means that a claim holds the objects of another project. Such an error also matches ErrNotYet.
 var ErrOtherProject = errors.New("the claim belongs to another project")
 
-// ClaimOwner identifies the deployment that uses a claim. The zero value marks nothing.
+// ClaimOwner identifies the deployment that uses a claim. For the zero value, no owner is written to the claim.
 type ClaimOwner struct {
 	Project string `json:"project"`
-	// Created tells the deployment from earlier ones with its key. So it keeps its claims when it moves to another project,
-	// also those that are out of reach at that time.
+	// Created is the deployment's creation time, which distinguishes it from earlier deployments with the same key. It
+	// lets a deployment keep its claims when it moves to another project, even the claims in clusters that are
+	// unreachable at that time.
 	Created string `json:"created"`
 }
 
-// OwnerOf returns the owner that a deployment is.
+// OwnerOf returns the ClaimOwner that identifies a deployment.
 func OwnerOf(d *model.Deployment) ClaimOwner {
 	owner := ClaimOwner{Project: cmp.Or(d.Project, model.DefaultProject)}
 	if d.CreatedAt != nil {
@@ -39,8 +41,9 @@ func OwnerOf(d *model.Deployment) ClaimOwner {
 	return owner
 }
 
-// MayTake reports whether a deployment may have the objects that have a mark.
-func (o ClaimOwner) MayTake(mark ClaimOwner) bool {
+// MayUseClaimOf reports whether the deployment o may use a claim whose recorded owner is mark. It may if no owner is
+// recorded, or if the project or the deployment is the same.
+func (o ClaimOwner) MayUseClaimOf(mark ClaimOwner) bool {
 	return mark.Project == "" || mark.Project == o.Project || mark.Created != "" && mark.Created == o.Created
 }
 
@@ -48,7 +51,7 @@ func (c *claim) owner() ClaimOwner {
 	return ClaimOwner{Project: c.Metadata.Annotations[projectAnnotation], Created: c.Metadata.Annotations[ownerAnnotation]}
 }
 
-// addTo adds the mark to the annotations of a claim, and returns those.
+// addTo adds the owner's annotations to a map of annotations, and returns the map.
 func (o ClaimOwner) addTo(annotations map[string]any) map[string]any {
 	if o.Project != "" {
 		annotations[projectAnnotation], annotations[ownerAnnotation] = o.Project, o.Created
@@ -56,14 +59,15 @@ func (o ClaimOwner) addTo(annotations map[string]any) map[string]any {
 	return annotations
 }
 
-// For names the deployment that wants the claim, for CheckOwner and for the mark that EnsureClaim writes.
-func (f FoundClaim) For(owner ClaimOwner) FoundClaim {
+// WithOwner returns a copy of f that names the deployment that wants the claim. CheckOwner checks that owner, and
+// EnsureClaim records it on the claim.
+func (f FoundClaim) WithOwner(owner ClaimOwner) FoundClaim {
 	f.owner = owner
 	return f
 }
 
-// CheckOwner returns ErrOtherProject if a claim may hold objects that its new user must not get. The message does not name
-// their project, which that user may not see.
+// CheckOwner returns ErrOtherProject if a claim may hold objects of another project than that of the deployment that
+// wants it. The message does not name the other project, because the user may not be allowed to see it.
 func (n *Namespace) CheckOwner(found FoundClaim) error {
 	if !found.isForeign() || found.live.oursAndEmpty() {
 		return nil
@@ -74,11 +78,11 @@ func (n *Namespace) CheckOwner(found FoundClaim) error {
 }
 
 func (f FoundClaim) isForeign() bool {
-	return f.owner.Project != "" && !f.owner.MayTake(f.live.owner())
+	return f.owner.Project != "" && !f.owner.MayUseClaimOf(f.live.owner())
 }
 
-// mark adds the owner's mark to other annotations, and writes them to the claim. It leaves the claim of another project
-// alone. Missing rights are no error, because they must neither stop a unit nor keep it from leaving.
+// mark writes the given annotations, and those of the owner, to a claim. It does not change a claim of another project.
+// Missing permissions are ignored, because they must block neither the start nor the deletion of a unit.
 func (n *Namespace) mark(ctx context.Context, found FoundClaim, annotations map[string]any) error {
 	if found.live.owner() != found.owner {
 		found.owner.addTo(annotations)
@@ -87,17 +91,18 @@ func (n *Namespace) mark(ctx context.Context, found FoundClaim, annotations map[
 	if err == nil && len(annotations) > 0 && !found.isForeign() {
 		err = n.annotate(ctx, found.live.Metadata.Name, "", annotations)
 	}
-	if hasNoLiveClaim(err) || LacksRight(err) {
+	if hasNoLiveClaim(err) || IsMissingPermission(err) {
 		return nil
 	}
 	return err
 }
 
-// MarkOwner marks the claim of a unit, if its next note changes the owner. Call it before Write, so that it is repeated
-// after a failure. The first note needs no mark, because EnsureClaim has just written that.
+// MarkOwner records the new owner on a unit's claim, if next changes the owner in the unit's Note. Call it before
+// WriteNote, so that it is repeated after a failure. It does nothing for a unit's first Note, because EnsureClaim has
+// just recorded the owner.
 func (n *Namespace) MarkOwner(ctx context.Context, s *State, next Note) error {
 	if next.Volume == nil || s.Note.Unit == "" || next.Owner == s.Note.Owner {
 		return nil
 	}
-	return n.mark(ctx, n.FindClaim(ctx, next.Volume.Claim).For(next.Owner), map[string]any{})
+	return n.mark(ctx, n.FindClaim(ctx, next.Volume.Claim).WithOwner(next.Owner), map[string]any{})
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The name of a claim is part of the ids of units, so plans, records and notes know only that name. After a restore
-// it stands for two claims, see model.OtherClaim. The live one has the objects that are served, and the other is
-// set aside.
+// A unit's id depends on the name of its claim, so plans, records and notes always use the original name. After a
+// restore, that name stands for a pair of claims, see model.OtherClaim. The live claim has the objects that are served.
+// The other claim is "set aside": a restore is filling it, or has replaced it.
 
 const (
-	// asideAnnotation is on a claim that no data grid may serve from, with one of the two values.
+	// asideAnnotation marks a claim that no data grid may serve from. Its value is asideFilling while a restore fills
+	// the claim, and asideReplaced once a restore has replaced it.
 	asideAnnotation             = "oprc-pm/aside"
 	asideFilling, asideReplaced = "filling", "replaced"
 	// replacesAnnotation holds the UID of the claim that a restore has replaced with this one. So a single write
@@ -26,7 +27,7 @@ const (
 	replacesAnnotation = "oprc-pm/replaces"
 )
 
-// claimPair holds those of a volume's two claims that exist.
+// claimPair holds the existing claims of a volume, of which there are at most two.
 type claimPair struct {
 	base  string
 	found []claim
@@ -46,7 +47,7 @@ func (n *Namespace) claimsOf(ctx context.Context, name string) (claimPair, error
 	return pair, nil
 }
 
-// named returns one of the claims, or nil.
+// named returns the claim of the pair with the given name, or nil.
 func (p claimPair) named(name string) *claim {
 	if at := slices.IndexFunc(p.found, func(c claim) bool { return c.Metadata.Name == name }); at >= 0 {
 		return &p.found[at]
@@ -68,8 +69,8 @@ func (c *claim) replaces(old *claim) bool {
 	return uid != "" && uid == old.Metadata.UID && c.Metadata.Annotations[asideAnnotation] == ""
 }
 
-// live returns the live claim. Errors: ErrNotFound if the volume has no claim, and ErrInvalid if it has some but
-// not exactly one is live.
+// live returns the claim that is not set aside. Errors: ErrNotFound if the volume has no claim, and ErrInvalid if it
+// has claims but not exactly one is live.
 func (p claimPair) live() (claim, error) {
 	var live []claim
 	var aside []string
@@ -98,12 +99,13 @@ func noLiveClaim(format string, args ...any) error {
 	return &Error{Kind: ErrInvalid, Message: fmt.Sprintf(format, args...), Err: errNoLiveClaim}
 }
 
-// hasNoLiveClaim reports whether an error is one of claimPair.live.
+// hasNoLiveClaim reports whether err means that a volume has no claim, or not exactly one live claim.
 func hasNoLiveClaim(err error) bool {
 	return errors.Is(err, ErrNotFound) || errors.Is(err, errNoLiveClaim)
 }
 
-// findClaim reads the live claim of a volume. Its errors are those of claimPair.live and of the requests.
+// findClaim reads the claims of a volume, and returns the live one. It fails if a request fails, or as claimPair.live
+// does.
 func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 	pair, err := n.claimsOf(ctx, name)
 	if err != nil {
@@ -112,12 +114,13 @@ func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 	return pair.live()
 }
 
-// FoundClaim is the live claim of a volume, or the reason why there is none. The steps of one call share it,
-// and each decides what that reason means. Do not keep it for a later call: a restore may switch the claims.
+// FoundClaim is the result of FindClaim: the claim from which a volume's objects are served, or the error if there is
+// none. The steps of one deploy call share it, and each step handles the error in its own way. Do not keep it for a
+// later call: a restore may switch the claims.
 type FoundClaim struct {
 	live claim
 	err  error
-	// owner is set by For.
+	// owner is the deployment that wants the claim, as set by WithOwner.
 	owner ClaimOwner
 }
 
@@ -127,7 +130,8 @@ func (n *Namespace) FindClaim(ctx context.Context, name string) FoundClaim {
 	return FoundClaim{live: live, err: err}
 }
 
-// annotate changes annotations of a claim; nil removes one. With a version, it changes only that version.
+// annotate changes annotations of a claim; a nil value removes one. If version is not empty, the patch applies only to
+// that resourceVersion.
 func (n *Namespace) annotate(ctx context.Context, name, version string, annotations map[string]any) error {
 	meta := map[string]any{"annotations": annotations}
 	if version != "" {
@@ -138,7 +142,7 @@ func (n *Namespace) annotate(ctx context.Context, name, version string, annotati
 	return n.failed("patch", claims, err)
 }
 
-// deleteClaim deletes only the version of a claim that was read.
+// deleteClaim deletes a claim, but only if it has not changed since it was read.
 func (n *Namespace) deleteClaim(ctx context.Context, c *claim) error {
 	only := &metav1.Preconditions{ResourceVersion: &c.Metadata.ResourceVersion}
 	return n.failed("delete", claims, n.of(claims).Delete(ctx, c.Metadata.Name, metav1.DeleteOptions{Preconditions: only}))
@@ -149,7 +153,7 @@ func (s *podSpec) isOn(volume string) bool {
 	return model.BaseClaim(s.claim()) == model.BaseClaim(volume)
 }
 
-// moveGrid puts a unit's data grid on a claim, unless it is there. Kubernetes then replaces the pod.
+// moveGrid makes a unit's data grid mount the given claim, unless it already does. Kubernetes then replaces the pod.
 func (n *Namespace) moveGrid(ctx context.Context, u *unit, claim string) error {
 	grid := u.grid()
 	if grid == nil {
@@ -182,7 +186,8 @@ func (n *Namespace) moveGrid(ctx context.Context, u *unit, claim string) error {
 	return n.replaceGridPod(ctx, grid)
 }
 
-// keepOnClaim moves a data grid that has a pod on another claim than the live one, and then returns ErrNotYet.
+// keepOnClaim checks that the pods of a data grid mount the live claim. If one does not, it moves the data grid to that
+// claim and returns ErrNotYet.
 func (n *Namespace) keepOnClaim(ctx context.Context, id string, own []pod, live string) error {
 	if !slices.ContainsFunc(own, func(p pod) bool { return !p.Metadata.deleting() && p.Spec.claim() != live }) {
 		return nil

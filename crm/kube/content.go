@@ -7,9 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// carries reports whether a Deployment matches a function's spec. The CRM is not the only writer:
-// an autoscaler sets replicas, and other tools add variables. So a difference that they may have
-// caused counts only until the CRM reports that it has applied the current resource.
+// carries reports whether a Deployment matches a function's spec. The CRM is not the only writer: an autoscaler sets
+// replicas, and other tools add environment variables. So a difference that they may have caused counts only until the
+// CRM reports that it has applied the current ClassRuntime.
 func (u *unit) carries(d *deployment, f model.FunctionDeploymentSpec) bool {
 	c := d.Spec.Template.Spec.function()
 	if !c.runs(f) || !d.hasSecretsOf(f) || len(c.Ports) == 0 || c.Ports[0].ContainerPort != port(f) {
@@ -42,8 +42,8 @@ func (c *container) runs(f model.FunctionDeploymentSpec) bool {
 	return covers(c.Resources.Requests, requests) && covers(c.Resources.Limits, limits)
 }
 
-// hasOthers reports whether a container has variables that come neither from the function's
-// configuration nor from the CRM.
+// hasOthers reports whether a container has environment variables that come neither from the function's configuration
+// nor from the CRM.
 func (c *container) hasOthers(config map[string]string) bool {
 	for _, v := range c.Env {
 		if _, own := config[v.Name]; own || strings.HasPrefix(v.Name, "ODGM_") || strings.HasPrefix(v.Name, "OPRC_") || strings.HasPrefix(v.Name, "OTEL_") {
@@ -68,7 +68,8 @@ func amounts(p *model.ProvisionConfig) (requests, limits map[string]model.Quanti
 	return pick(p.CPURequest, p.MemoryRequest), pick(p.CPULimit, p.MemoryLimit)
 }
 
-// covers compares amounts, not strings, because Kubernetes writes 0.5 as 500m.
+// covers reports whether a container's requests or limits have all the wanted quantities. It compares amounts, not
+// strings, because Kubernetes writes 0.5 as 500m.
 func covers(is map[string]string, wanted map[string]model.Quantity) bool {
 	for name := range maps.Keys(wanted) {
 		a, errA := model.ParseQuantity(model.Quantity(is[name]))
@@ -80,9 +81,9 @@ func covers(is map[string]string, wanted map[string]model.Quantity) bool {
 	return true
 }
 
-// wanting returns the pods that match a function's spec. Problems of the other pods no longer
-// matter.
-func wanting(pods []pod, f model.FunctionDeploymentSpec) []pod {
+// podsMatching returns the pods that match a function's spec. The other pods are being replaced, so their problems no
+// longer matter.
+func podsMatching(pods []pod, f model.FunctionDeploymentSpec) []pod {
 	var some []pod
 	for i := range pods {
 		if pods[i].Spec.function().runs(f) && pods[i].Spec.secrets().equal(secretsOf(f)) {

@@ -21,9 +21,10 @@ func (n *Namespace) Functions(ctx context.Context, id string) ([]model.FunctionD
 	return u.runtime.Spec.Functions, nil
 }
 
-// Digest identifies what the pods of some functions run. A unit has the same digest as planned and as its ClassRuntime
-// holds it. Modules are left out: they belong to the data grid, and a site's agent gives them other addresses.
-func Digest(functions []model.FunctionDeploymentSpec) string {
+// FunctionsDigest returns a hash of what the pods of the given functions run. The hash is the same for a unit's planned
+// functions and for those in its ClassRuntime. Modules are left out: they run in the data grid, and a site's agent
+// gives them other URLs.
+func FunctionsDigest(functions []model.FunctionDeploymentSpec) string {
 	written := asWritten(functions)
 	for i, f := range written {
 		provision := *f.ProvisionConfig

@@ -30,12 +30,12 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 		var all []any
 		note := func(answer ...any) { all = append(all, answer...) }
 		note(n.ReadAndProtect(t.Context()))
-		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
+		note(n.ObserveUnit(t.Context(), "u", sampleFunctions("x:1")))
 		s.drop("pods/u-odgm-1")
-		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
-		note(n.Retire(t.Context(), "u"))
+		note(n.ObserveUnit(t.Context(), "u", sampleFunctions("x:1")))
+		note(n.StopGrid(t.Context(), "u"))
 		s.drop("classruntimes/u", "deployments/u", "deployments/u-odgm", "pods/u-1")
-		note(n.Finish(t.Context(), "u"))
+		note(n.FinishDeletion(t.Context(), "u"))
 		return all
 	}
 	for _, phase := range []string{"Failed", "Succeeded"} {
@@ -61,7 +61,7 @@ func TestEndedPodKeepsItsLog(t *testing.T) {
 func TestFinishDeletesAnEndedPod(t *testing.T) {
 	t.Parallel()
 	s, n := newAPIServer(t, endedPod("Failed"))
-	if gone, err := n.Finish(t.Context(), "u"); !gone || err != nil {
+	if gone, err := n.FinishDeletion(t.Context(), "u"); !gone || err != nil {
 		t.Errorf("gone is %v, %v, want true", gone, err)
 	}
 	if diff := cmp.Diff(s.written(), []string{"DELETE pods/u-odgm-0"}); diff != "" {
@@ -80,10 +80,10 @@ func TestEvictedPodsFillNoAnswer(t *testing.T) {
 		}
 		return `{"kind":"Any"}`
 	})
-	_, look := n.Look(t.Context(), "u", nil)
+	_, look := n.ObserveUnit(t.Context(), "u", nil)
 	_, running := n.RunningGrid(t.Context(), "u")
 	_, logs := n.LogSources(t.Context(), "u", true)
-	_, finish := n.Finish(t.Context(), "u")
+	_, finish := n.FinishDeletion(t.Context(), "u")
 	for call, err := range map[string]error{"Look": look, "RunningGrid": running, "LogSources": logs, "Finish": finish} {
 		if errors.Is(err, errTooLarge) {
 			t.Errorf("%s: %v", call, err)

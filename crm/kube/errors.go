@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
-// The kinds of errors, for errors.Is.
+// These are the kinds of Error. Test for them with errors.Is.
 var (
 	// ErrNotFound: there is no such unit.
 	ErrNotFound = errors.New("not found")
@@ -35,8 +35,8 @@ var (
 	ErrNoVolume = errors.New("no volume")
 )
 
-// RefusesText begins a message that goes on with the words of Kubernetes.
-const RefusesText = "Kubernetes refuses: "
+// RefusalPrefix begins the message of an error that quotes why Kubernetes rejected a request.
+const RefusalPrefix = "Kubernetes refuses: "
 
 // Error is a failed call.
 type Error struct {
@@ -79,11 +79,13 @@ func unreadable(err error) error {
 	return &Error{Kind: ErrInvalid, Message: "Kubernetes returned an unreadable object: " + err.Error(), NamesKubernetes: true, Err: err}
 }
 
-// LacksRight reports whether Kubernetes accepted the credentials but their Role lacks a permission.
-func LacksRight(err error) bool { return errors.Is(err, ErrForbidden) && apierrors.IsForbidden(err) }
+// IsMissingPermission reports whether Kubernetes accepted the credentials but their Role lacks a permission.
+func IsMissingPermission(err error) bool {
+	return errors.Is(err, ErrForbidden) && apierrors.IsForbidden(err)
+}
 
-// failed classifies the error of a request. verb and resource describe the request, as roles name
-// them.
+// failed turns the error of a request into an *Error of the right kind. verb and resource describe the request in the
+// terms of RBAC.
 func (n *Namespace) failed(verb string, resource resource, err error) error {
 	if err == nil {
 		return nil
@@ -96,7 +98,7 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	}
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
-		return &Error{Kind: ErrTemporary, Message: "the Kubernetes API " + silence(err), Err: err}
+		return &Error{Kind: ErrTemporary, Message: "the Kubernetes API " + describeConnError(err), Err: err}
 	}
 	e := &Error{Kind: ErrInvalid, Err: err}
 	switch code := status.Status().Code; {
@@ -117,7 +119,7 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 			e.Message += ": " + shorten(oneLine(status.Status().Message))
 		}
 	default:
-		e.Message, e.NamesKubernetes = RefusesText+oneLine(status.Status().Message), true
+		e.Message, e.NamesKubernetes = RefusalPrefix+oneLine(status.Status().Message), true
 	}
 	return e
 }
@@ -129,8 +131,9 @@ func unknownKind(status metav1.Status) bool {
 		slices.ContainsFunc(status.Details.Causes, func(c metav1.StatusCause) bool { return c.Type == metav1.CauseTypeUnexpectedServerResponse })
 }
 
-// silence describes a connection error without addresses, ports and times.
-func silence(err error) string {
+// describeConnError describes a connection error without addresses, ports and times, so that the same failure always
+// has the same message.
+func describeConnError(err error) string {
 	var op *net.OpError
 	var timeout net.Error
 	var notSent tunnel.NotSentError

@@ -43,13 +43,13 @@ func TestServerIsAway(t *testing.T) {
 	t.Parallel()
 	s, n := newAPIServer(t, sampleUnit)
 	s.server.Close()
-	_, err := n.Look(t.Context(), "u", nil)
+	_, err := n.ObserveUnit(t.Context(), "u", nil)
 	if want := "the Kubernetes API cannot be reached"; !errors.Is(err, ErrTemporary) || err.Error() != want {
 		t.Errorf("error is %v, want %q", err, want)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := n.Look(ctx, "u", nil); !errors.Is(err, context.Canceled) {
+	if _, err := n.ObserveUnit(ctx, "u", nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("error is %v, want that the caller gave up", err)
 	}
 }

@@ -11,13 +11,15 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Kubernetes drops the end of a command's output if its reader is slow (kubernetes/kubernetes#60140), and so breaks
-// kubectl cp on a thin link. The agent therefore reads that output ahead of the tunnel.
+// Kubernetes drops the end of a command's output if the reader is slow (kubernetes/kubernetes#60140), which breaks
+// kubectl cp on a slow link. So the agent reads that output ahead into a buffer, faster than the tunnel can send it.
 
-// These keep the agent well within its memory. Further commands get no such help.
+// These limit the buffered bytes and reads of one command, and the number of commands that are buffered at once. They
+// keep the agent well within its memory limit. The output of further commands is not buffered.
 const aheadBytes, aheadReads, aheadCommands = 16 << 20, 32 << 10, 3
 
-// readingExecAhead returns a ModifyResponse for the agent's proxy. It leaves terminals alone, where ^C must show at once.
+// readingExecAhead returns a ModifyResponse function for the agent's proxy, which buffers the output of exec requests.
+// It skips sessions with a terminal, where ^C must show its effect at once.
 func readingExecAhead() func(*http.Response) error {
 	commands := semaphore.NewWeighted(aheadCommands)
 	return func(r *http.Response) error {
@@ -36,13 +38,13 @@ func readingExecAhead() func(*http.Response) error {
 	}
 }
 
-// execOutput is a stream whose output is read early.
+// execOutput is the stream of an exec request, whose output is read ahead into a buffer.
 type execOutput struct {
 	io.WriteCloser
 	reading sync.WaitGroup
 	room    *semaphore.Weighted
 	reads   chan []byte
-	// rest is what Read has left of the last of those.
+	// rest is the part of the last chunk from reads that Read has not returned yet.
 	rest []byte
 }
 
@@ -63,7 +65,8 @@ func readAhead(ctx context.Context, stream io.ReadWriteCloser) *execOutput {
 	return o
 }
 
-// roomFor charges a short read enough that the channel never fills.
+// roomFor returns how much of the buffer's budget a read of size bytes takes. Short reads are rounded up, so that the
+// budget runs out before the channel fills.
 func roomFor(size int) int64 { return int64(max(size, aheadBytes/aheadReads)) }
 
 func (o *execOutput) Read(p []byte) (int, error) {
@@ -79,7 +82,8 @@ func (o *execOutput) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Write ignores a command that has ended, because an error would end its output too.
+// Write passes input to the command, and ignores errors. The command may have ended, and an error would make the proxy
+// drop its remaining output.
 func (o *execOutput) Write(p []byte) (int, error) {
 	_, _ = o.WriteCloser.Write(p)
 	return len(p), nil

@@ -17,11 +17,11 @@ var (
 	configMaps = resource{Version: "v1", Resource: "configmaps"}
 )
 
-// Files are the entries of a Secret or, if Public is set, of a ConfigMap.
+// Files are the entries of a Secret or, if IsConfigMap is set, of a ConfigMap.
 type Files struct {
-	Name   string
-	Public bool
-	Data   map[string]string
+	Name        string
+	IsConfigMap bool
+	Data        map[string]string
 
 	// saved is the content last seen in Kubernetes, and version is its resource version. version is
 	// "" if the object does not exist.
@@ -30,7 +30,7 @@ type Files struct {
 }
 
 func (f *Files) resource() (resource, string) {
-	if f.Public {
+	if f.IsConfigMap {
 		return configMaps, "ConfigMap"
 	}
 	return secrets, "Secret"
@@ -51,7 +51,7 @@ func (n *Namespace) LoadFiles(ctx context.Context, f *Files) error {
 		return err
 	}
 	for name, text := range object.Data {
-		if !f.Public {
+		if !f.IsConfigMap {
 			plain, err := base64.StdEncoding.DecodeString(text)
 			if err != nil {
 				return invalid("Secret %s has a %s that is not valid base64", f.Name, name)
@@ -73,7 +73,7 @@ func (n *Namespace) SaveFiles(ctx context.Context, f *Files) (changed bool, err 
 	resource, kind := f.resource()
 	data := map[string]any{}
 	for name, text := range f.Data {
-		if !f.Public {
+		if !f.IsConfigMap {
 			text = base64.StdEncoding.EncodeToString([]byte(text))
 		}
 		data[name] = text

@@ -9,25 +9,26 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Finish stops what remains of a deleted unit, and reports whether nothing is left. Call it until
-// it returns true.
+// FinishDeletion stops what remains of a deleted unit, and reports whether nothing is left. Call
+// it until it returns true.
 //
-// The pod of a data grid that was not prepared would keep serving for 30 seconds after its
-// functions are gone. Finish deletes the pod as soon as its Deployment is gone, before Kubernetes
-// does, because only the first deletion sets the grace period. If the pod were deleted any earlier,
-// an empty pod would replace it, and writes to that pod would be lost.
-func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error) {
+// The pod of a data grid that PrepareGrid did not create would keep serving for 30 seconds after
+// its functions are gone. FinishDeletion deletes the pod as soon as its Deployment is gone, before
+// Kubernetes does, because only the first deletion sets the grace period. If the pod were deleted
+// any earlier, an empty pod would replace it, and writes to that pod would be lost.
+func (n *Namespace) FinishDeletion(ctx context.Context, id string) (gone bool, err error) {
 	u, err := n.remains(ctx, id)
 	if err == nil && u.runtime.Metadata.Name != "" && !u.runtime.Metadata.deleting() {
 		return false, nil
 	}
-	for began := time.Now(); err == nil && u.grid() != nil && time.Since(began) < endWait && wait.For(ctx, endLook); {
+	for began := time.Now(); err == nil && u.grid() != nil && time.Since(began) < endWait && wait.For(ctx, endPollInterval); {
 		u, err = n.remains(ctx, id)
 	}
 	if err != nil || u.grid() != nil {
 		return false, err
 	}
-	// This includes pods that have ended: if Retire has detached one, nobody else deletes it.
+	// This list includes pods that have ended. If StopGrid has detached such a pod from its ReplicaSet, nothing else
+	// would delete it.
 	grids, err := n.pageOfPods(ctx, "app="+gridName(u.base), "")
 	if err != nil {
 		return false, err
@@ -50,7 +51,8 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 	return err == nil && u.runtime.Metadata.Name == "" && len(u.deployments)+len(left) == 0, err
 }
 
-// ErrMachineLost matches the ErrNotYet of a deletion that waits only for machines that don't answer.
+// ErrMachineLost means that a deletion waits only for pods on machines that don't answer. Such an error also matches
+// ErrNotYet.
 var ErrMachineLost = errors.New("the last pods are on machines that don't answer")
 
 // onLostMachines reports whether there are pods, and all are stopping on machines that don't answer.
@@ -62,8 +64,8 @@ func lostMachine(pods []pod) error {
 	return &Error{Kind: ErrNotYet, Message: "its pods are stopping, but " + pods[0].machineReason(), Err: ErrMachineLost}
 }
 
-// remains reads what is left of a deleted unit. If a Deployment was prepared for the unit and the
-// CRM never filled it in, it has no owner and is deleted.
+// remains reads what is left of a deleted unit. It also deletes the Deployments that we created for the unit and that
+// the CRM never filled in, because they have no owner reference.
 func (n *Namespace) remains(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {

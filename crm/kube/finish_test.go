@@ -11,7 +11,7 @@ func TestFinish(t *testing.T) {
 	s, n := newAPIServer(t, sampleUnit)
 	finish := func(wantGone bool, want ...string) {
 		t.Helper()
-		gone, err := n.Finish(t.Context(), "u")
+		gone, err := n.FinishDeletion(t.Context(), "u")
 		if err != nil || gone != wantGone {
 			t.Errorf("gone is %v, %v, want %v", gone, err, wantGone)
 		}

@@ -18,7 +18,7 @@ const (
 	forwardPings = 10 * time.Second
 )
 
-// forwards is the resource of port-forwards, as roles name it.
+// forwards is the port-forward subresource, as RBAC rules name it.
 var forwards = resource{Version: "v1", Resource: "pods/portforward"}
 
 // dialPod connects to a port of a pod through the API server. It opens no local listener: the
@@ -31,7 +31,7 @@ func (n *Namespace) dialPod(ctx context.Context, pod string, port int64) (*podCo
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
 	url := host.JoinPath("api", "v1", "namespaces", n.name, "pods", pod, "portforward").String()
-	// An exec plugin does not end with the context.
+	// The kubeconfig's exec plugin ignores the context, so untilDone enforces the timeout.
 	stream, err := untilDone(ctx, func() (*podConn, error) { return n.forward(ctx, url, port) }, func(late *podConn) { _ = late.Close() })
 	return stream, n.failed("create", forwards, err)
 }

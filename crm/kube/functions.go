@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// asWritten returns functions as the CRM writes them into a ClassRuntime when they are deployed
-// over gRPC: without requirements, and only the runnable ones. Their secrets stay; see splitSecrets.
+// asWritten returns functions as the CRM writes them into a ClassRuntime when they are deployed over gRPC: without QoS
+// requirements, and only those with an image or a module. Unlike the CRM, it keeps their secrets; see splitSecrets.
 func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
 	written := make([]model.FunctionDeploymentSpec, 0, len(functions))
 	for _, f := range functions {

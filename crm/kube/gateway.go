@@ -13,8 +13,9 @@ import (
 	"time"
 )
 
-// Applications call a class through the gateway, which can lose its route to a data grid while all pods are
-// ready. A read of a missing object shows that: only a data grid can say that the object does not exist.
+// Applications call a class through the gateway, which can lose its route to a data grid while all pods are ready. We
+// test the route by reading a nonexistent object through the gateway: only a data grid can answer that the object does
+// not exist.
 
 const (
 	probedObject = "oprc-pm-probe"
@@ -25,11 +26,11 @@ const (
 	maxGatewayAnswer = 4 << 10
 )
 
-// gateway is the gateway of a cluster.
+// gateway holds what an Inspection knows of a cluster's gateway, and the transport to its ready pods.
 type gateway struct {
 	installed, hasRouter bool
 	ready                []pod
-	// transport takes the position of a ready pod as the host of a URL.
+	// transport reaches the gateway's pods through port-forwards. The host of a URL must be an index into ready.
 	transport *http.Transport
 }
 
@@ -66,7 +67,8 @@ func (s *podSpec) firstPort() int64 {
 	return 0
 }
 
-// probe returns the values of Findings for a unit with the given pods of its data grid.
+// probe checks whether each ready pod of the gateway reaches the data grid with the given pods. Its results are
+// Findings.GatewayFailure and Findings.Inconclusive.
 func (in *Inspection) probe(ctx context.Context, grids []pod) (failure string, doubtful bool) {
 	g := &in.gateway
 	if g.installed && len(g.ready) == 0 {

@@ -10,21 +10,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The CRM writes its present image into a data grid's Deployment with every change, and no rollback could take that
-// back. So a data grid on a volume keeps its image until Restart, and goes back to it if the new one does not start.
+// The CRM writes its current data grid image into the Deployment with every change of a unit, and a rollback of the
+// deployment could not undo that. So a data grid on a volume keeps its running image until Restart is called, and
+// returns to that image if the new one does not start.
 
 const (
-	// imageManager owns imageAnnotation, which holds an imageNote, and the image until the CRM writes it again.
+	// imageAnnotation on a data grid's Deployment holds an imageNote. The field manager imageManager owns that
+	// annotation, and also the image until the CRM writes it again.
 	imageManager, imageAnnotation = "oprc-pm-image", "oprc-pm/image"
-	// patienceForImage is how long a data grid with a new image may take to open its shards.
-	patienceForImage = 10 * time.Minute
-	// pullLabel holds the data grid's name on the helper that pulls its next image.
+	// imageTrialTimeout is how long a data grid with a new image may take to open its shards.
+	imageTrialTimeout = 10 * time.Minute
+	// pullLabel is on the helper Deployment that pre-pulls a data grid's next image. Its value is the unit's base name.
 	pullLabel = "oprc-pm/pulls-for"
 )
 
-// imageNote is the state of a change of image. Next and Failure are those of model.UnitImages.
+// imageNote is the state of a change of a data grid's image. Next is the image that a restart would switch to, and
+// Failure is why the data grid did not start with it.
 type imageNote struct {
-	// Proven has run on the volume. A pod with another image is on trial.
+	// Proven is the last image that is known to have worked on the volume. A pod with another image is on trial, and
+	// goes back to Proven if it fails.
 	Proven  string `json:"proven,omitempty"`
 	Next    string `json:"next,omitempty"`
 	Failure string `json:"failure,omitempty"`
@@ -37,7 +41,8 @@ func (d *deployment) imageNote() (note imageNote) {
 
 func (d *deployment) gridImage() string { return d.Spec.Template.Spec.grid().Image }
 
-// images returns those of a data grid with this pod, and whether the pod is on trial.
+// images returns the current and the next images of the data grid whose pod is g. It also reports whether the pod runs
+// a new image that is not proven yet.
 func (d *deployment) images(g Grid) (images model.UnitImages, onTrial bool) {
 	note := d.imageNote()
 	images = model.UnitImages{DataGrid: g.Image, Guard: g.GuardImage}
@@ -76,9 +81,10 @@ func (n *Namespace) keepImage(ctx context.Context, grid *deployment, replaced []
 	return n.setImage(ctx, grid, image, imageNote{Proven: note.Proven, Next: grid.gridImage()})
 }
 
-// EndTrial ends the trial of a data grid's image, if it has passed or failed. After a failure it returns ErrNotYet,
-// while the pod is replaced. obstacle is why the pod will never pass, if the caller knows that.
-func (n *Namespace) EndTrial(ctx context.Context, s *State, hasPassed bool, obstacle string) error {
+// ResolveImageTrial keeps a data grid's new image if it has passed, and restores the previous image if it has failed.
+// It does nothing while the outcome is open. After a failure it returns ErrNotYet, while the pod is replaced. obstacle
+// is why the pod will never pass, if the caller knows that.
+func (n *Namespace) ResolveImageTrial(ctx context.Context, s *State, hasPassed bool, obstacle string) error {
 	grid := s.seen.grid()
 	note := grid.imageNote()
 	for i := range s.gridPods {
@@ -86,8 +92,8 @@ func (n *Namespace) EndTrial(ctx context.Context, s *State, hasPassed bool, obst
 			obstacle = cmp.Or(obstacle, c.trouble(s.Grid.Image).Message)
 		}
 	}
-	if n.waits.lasted("image "+s.Grid.Pod) > patienceForImage {
-		obstacle = cmp.Or(obstacle, "it has not opened its shards within "+patienceForImage.String())
+	if n.waits.lasted("image "+s.Grid.Pod) > imageTrialTimeout {
+		obstacle = cmp.Or(obstacle, "it has not opened its shards within "+imageTrialTimeout.String())
 	}
 	switch {
 	case hasPassed && note.Failure == "":
@@ -102,14 +108,14 @@ func (n *Namespace) EndTrial(ctx context.Context, s *State, hasPassed bool, obst
 	return cmp.Or(n.replaceGridPod(ctx, grid), notYet("its data grid does not start with %s, and gets its former image back", s.Grid.Image))
 }
 
-// hasLostItsPower reports whether a container last ended with its machine, and not by a fault of its own.
+// hasLostItsPower reports whether a container last ended because its machine went down, and not by a fault of its own.
 func (c *containerStatus) hasLostItsPower() bool {
 	ended := cmp.Or(c.State.Terminated, c.LastState.Terminated)
 	return ended != nil && (ended.Reason == "Unknown" || ended.Reason == "ContainerStatusUnknown")
 }
 
-// PrepareRestart finds out what Restart would change, and has the data grid's machine pull a new image meanwhile.
-// known is as for Restart.
+// PrepareRestart finds out what Restart would change, and has the data grid's machine pull a new image in advance.
+// known is the image that an earlier call has returned, or "".
 func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan model.RestartPlan, _ error) {
 	if known == "" { // helm upgrade --wait returns while the old CRM still writes its old image
 		if crms, err := n.crmPods(ctx); err != nil || slices.ContainsFunc(crms, func(p pod) bool { return p.Metadata.deleting() && p.mayAnswer() }) {
@@ -151,7 +157,8 @@ func (n *Namespace) crmPods(ctx context.Context) ([]pod, error) {
 
 func (u *unit) pullerName() string { return u.base + "-pull" }
 
-// pull has the machine of a pod pull the data grid's next image, and reports whether it is still at it.
+// pull has the machine of the pod at pull the data grid's next image, and reports whether the pull is still in
+// progress.
 func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool, _ error) {
 	image, name := u.grid().gridImage(), u.pullerName()
 	pullers, err := list[deployment](ctx, n, deployments, pullLabel, u.base)
@@ -165,7 +172,8 @@ func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool,
 	if err != nil {
 		return false, err
 	}
-	// A pod's image does not tell whether it is current, because a policy may rewrite that for a mirror.
+	// Ignore pods until the Deployment has rolled out. We can't recognize the current pod by its image, because an
+	// admission policy may rewrite the image for a registry mirror.
 	own = slices.DeleteFunc(own, func(p pod) bool { return p.Metadata.deleting() || !pullers[0].settled() })
 	if anyReady(own) || explain(&pullers[0], own).Reason == model.ReasonContainerFails { // only a pulled image gets that far
 		return false, n.deleteDeployment(ctx, name)
@@ -176,7 +184,8 @@ func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool,
 	return true, nil
 }
 
-// startPull creates a pod with the image and the credentials of a data grid. Its command does not exist, so nothing runs.
+// startPull creates a helper pod with the data grid's image and pull credentials, only so that the image is pulled. The
+// pod's command does not exist in the image, so nothing runs.
 func (n *Namespace) startPull(ctx context.Context, u *unit, at *pod) error {
 	spec, err := n.podTemplate(ctx, gridName(u.base))
 	if err != nil {

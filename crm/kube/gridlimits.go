@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// limitsManager owns the resources of a data grid's container. The CRM has no fields for them.
+	// limitsManager is the field manager that owns the resources of a data grid's container. The CRM has no fields for
+	// them.
 	limitsManager = "oprc-pm-limits"
-	// Without requests, Kubernetes reserves the whole limits. A small machine then has no room for the data grid of a restore.
+	// These small requests are set with the limits, because Kubernetes otherwise reserves the full limits. A small
+	// machine would then have no room for the second data grid that a restore starts.
 	gridCPURequest, gridMemoryRequest = "10m", "64Mi"
 )
 
-// limitGrid gives the limits to the Deployment of a data grid that has not started. settings may be nil. It goes
-// without a default limit that is refused.
+// limitGrid sets the CPU and memory limits on the Deployment of a data grid that has not started. settings may be nil.
+// If Kubernetes refuses the limits and the CPU limit is only our default, it retries without that limit.
 func (n *Namespace) limitGrid(ctx context.Context, name string, settings *model.UnitODGM) error {
 	if settings == nil || settings.CPULimit == nil && settings.MemoryLimit == nil {
 		return nil
@@ -29,8 +31,8 @@ func (n *Namespace) limitGrid(ctx context.Context, name string, settings *model.
 	return err
 }
 
-// DropCPULimit takes the default limit from a data grid whose State has RefusesCPULimit, because the class must serve.
-// It returns ErrNotYet once it has done so.
+// DropCPULimit removes the default CPU limit from a data grid whose State has CPULimitRefused, because the class must
+// run even without the limit. It returns ErrNotYet after the change, while the new pod starts.
 func (n *Namespace) DropCPULimit(ctx context.Context, s *State, settings *model.UnitODGM) error {
 	err := n.apply(ctx, limitsManager, s.seen.grid(), true, limitedSpec(nil, settings.MemoryLimit))
 	return cmp.Or(err, notYet("its data grid can't start with the default odgm.cpu_limit, and gets a pod without it"))
@@ -46,9 +48,9 @@ func (s *podSpec) gridCPULimit() model.Quantity {
 	return model.Quantity(cmp.Or(s.named(gridContainer), &container{}).Resources.Limits["cpu"])
 }
 
-// MayExceed reports whether the data grid has a pod that may use more processor time than limit. A LimitRange may have
-// given it a lower limit of its own.
-func (g Grid) MayExceed(limit model.Quantity) bool {
+// MayExceedCPU reports whether the data grid has a pod whose CPU limit is missing or higher than limit. A LimitRange
+// may have given the pod a lower limit of its own.
+func (g Grid) MayExceedCPU(limit model.Quantity) bool {
 	most, _ := model.ParseQuantity(limit) // it is valid
 	has, err := model.ParseQuantity(g.CPULimit)
 	return g.Pod != "" && (err != nil || has > most)
@@ -73,7 +75,8 @@ func limitedSpec(cpu, memory *model.Quantity) map[string]any {
 	return map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}}
 }
 
-// exceededMemory returns the advice for a data grid with a limit whose last process ran out of memory, or "".
+// exceededMemory returns advice to raise the memory limit if the data grid has one and its last process ran out of
+// memory. Otherwise it returns "".
 func (p *pod) exceededMemory() string {
 	c := p.statusOf(gridContainer)
 	ended := cmp.Or(c.State.Terminated, c.LastState.Terminated)

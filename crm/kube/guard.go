@@ -13,27 +13,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A data grid on a volume gets the two containers of package guard whenever we replace its pod anyway. If the pod can't
-// start with them, it gets less, because the class must serve.
+// We add the two containers of package guard to a data grid on a volume whenever we replace its pod anyway. If the pod
+// can't start with them, we fall back to a lower guardLevel, because the class must run even without a guard.
 
 const (
 	prepareContainer, guardContainer = "prepare-volume", "volume-guard"
-	// guardLabel is on a pod with a guard. droppedAnnotation on a pod says why it has none.
+	// guardLabel marks a pod that has a guard. droppedAnnotation on a pod says why its guard was removed.
 	guardLabel, droppedAnnotation = "oprc-pm/guard", "oprc-pm/guard-dropped"
 	peersVariable                 = "OPRC_ZENOH_PEERS"
-	// patienceForGuard outlasts the moment in which a status still describes the previous template.
-	patienceForGuard = 5 * time.Second
+	// guardFallbackDelay is how long a failure must last before we fall back to a lower guardLevel. Right after a
+	// change, the Deployment's status still describes the previous template.
+	guardFallbackDelay = 5 * time.Second
 )
 
 // guardLevel says which of our containers the pod of a data grid has. The best level comes first.
 type guardLevel int
 
 const (
-	// guardAsOwner runs as the data grid's user, who alone may mark its files and restart it.
+	// guardAsOwner runs the guard as the data grid's user. Only that user may set the sync flag on the data grid's
+	// files, and restart its process.
 	guardAsOwner guardLevel = iota
-	// guardAsUsual runs as the user of our image, or as the one that the cluster assigns.
+	// guardAsUsual runs the guard as the user of our image, or as the user that the cluster assigns.
 	guardAsUsual
-	// onlyAwait has no guard, but waits for its modules. onlyGrid has none of our containers.
+	// onlyAwait has no guard, only the init container that waits for the modules. onlyGrid has none of our containers.
 	onlyAwait
 	onlyGrid
 )
@@ -50,14 +52,14 @@ func (s *podSpec) guardLevel() guardLevel {
 	return onlyGrid
 }
 
-// guardChoice describes our containers in one pod.
+// guardChoice describes which of our containers to add to a data grid's pod, and their image and settings.
 type guardChoice struct {
 	tunnel.GuardImage
 	level guardLevel
 	sync  model.VolumeSync
 	// hasResources gives the guard requests and limits, which a LimitRange or a ResourceQuota may demand.
 	hasResources bool
-	// cause is why the level above has failed.
+	// cause is why the next better guardLevel has failed.
 	cause string
 }
 
@@ -68,8 +70,9 @@ func (s *podSpec) guardHasResources() bool {
 	return guard != nil && len(guard.Resources.Requests) > 0
 }
 
-// afterRefusal returns the choice to try next. The agent may not read the rules of its namespace, so each guard is tried
-// with resources too, unless the data grid has none and would be refused as well.
+// afterRefusal returns the choice to try after Kubernetes has refused c. We may not read the namespace's LimitRanges
+// and quotas, so each guard level is also tried with resource requests and limits. That is skipped if the data grid
+// itself has none, because such a rule would then refuse the data grid too.
 func (c guardChoice) afterRefusal(grid *podSpec) guardChoice {
 	if c.level < onlyAwait && !c.hasResources && grid.gridHasResources() {
 		c.hasResources = true
@@ -97,14 +100,15 @@ func (n *Namespace) bestGuard(ctx context.Context, v *model.UnitVolume, withoutA
 	return choice, err
 }
 
-// askAgent leaves the answer empty if the cluster has no agent, or one that does not know the path.
+// askAgent sends a GET request to a site's agent, and decodes the response into answer. It leaves answer unchanged if
+// the cluster has no agent, or if the agent does not know the path.
 func (n *Namespace) askAgent(ctx context.Context, path string, answer any) error {
 	if n.site() == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := n.site().Ask(ctx, http.MethodGet, path, nil, answer); err != nil && !errors.Is(err, tunnel.ErrUnknownPath) {
+	if err := n.site().DoJSON(ctx, http.MethodGet, path, nil, answer); err != nil && !errors.Is(err, tunnel.ErrUnknownPath) {
 		return &Error{Kind: ErrTemporary, Message: "the site's agent has not answered", Err: err}
 	}
 	return nil
@@ -123,7 +127,8 @@ func (n *Namespace) addGuard(ctx context.Context, grid *deployment, v *model.Uni
 	return n.applyGuard(ctx, grid, choice)
 }
 
-// applyGuard changes the template of a data grid. If a policy refuses that, it tries the lower levels.
+// applyGuard adds our containers to the pod template of a data grid. If an admission policy refuses that, it tries the
+// lower guard levels.
 func (n *Namespace) applyGuard(ctx context.Context, grid *deployment, choice guardChoice) error {
 	for ; ; choice = choice.afterRefusal(&grid.Spec.Template.Spec) {
 		err := n.apply(ctx, containersManager, grid, true, map[string]any{"template": choice.template(&grid.Spec.Template.Spec)})
@@ -135,7 +140,7 @@ func (n *Namespace) applyGuard(ctx context.Context, grid *deployment, choice gua
 	}
 }
 
-// template returns our fields of the template of a data grid's pod.
+// template returns the fields that we own in the pod template of a data grid, for a server-side apply.
 func (c guardChoice) template(grid *podSpec) map[string]any {
 	modules := slices.DeleteFunc((&pod{Spec: *grid}).moduleURLs(), func(url string) bool { return !cachedModule.MatchString(url) })
 	if c.level >= onlyAwait {
@@ -158,8 +163,9 @@ func (c guardChoice) template(grid *podSpec) map[string]any {
 	variable := func(name, value string) any { return map[string]any{"name": name, "value": value} }
 	peers, _ := grid.grid().variable(peersVariable)
 	spec := podWithInit(c.GuardImage, container(prepareContainer, "prepare", []any{variable(peersVariable, peers)}, modules...))
-	// The data grid is named so that it stays first. Go keeps memory for each processor that it may use.
-	env := []any{variable("GOMAXPROCS", "1"), variable(ProbeVariable, grid.probedShard())}
+	// The data grid's container is listed by name, so that it stays the first container. GOMAXPROCS=1 saves memory in
+	// the guard, because Go keeps some for each processor that it may use.
+	env := []any{variable("GOMAXPROCS", "1"), variable(ProbeShardEnvVar, grid.probedShard())}
 	spec["containers"] = []any{map[string]any{"name": gridContainer}, container(guardContainer, "watch", env)}
 	spec["shareProcessNamespace"] = true
 	return map[string]any{"metadata": map[string]any{"labels": map[string]any{guardLabel: "true"}}, "spec": spec}
@@ -181,30 +187,32 @@ func guardTrouble(grid *deployment, own []pod) Trouble {
 	return Trouble{}
 }
 
-// FallBack replaces the pod of a data grid whose State has GuardFails by one that asks for less. It returns ErrNotYet
-// meanwhile, and nil if there is nothing else to try.
-func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume) error {
+// DowngradeGuard handles a data grid whose pod can't start with our containers (State.GuardFailure). It replaces the
+// pod with one that has the next choice, usually a lower guardLevel. It returns ErrNotYet meanwhile, and nil if there
+// is nothing else to try.
+func (n *Namespace) DowngradeGuard(ctx context.Context, s *State, v *model.UnitVolume) error {
 	grid := s.seen.grid()
 	template := pod{Spec: grid.Spec.Template.Spec}
 	choice, err := n.bestGuard(ctx, v, true) // it has our containers already
 	if err != nil || choice.Image == "" && template.Spec.guardLevel() >= onlyAwait {
 		return err
 	}
-	waiting := notYet("its data grid can't start with our containers, and gets another pod: %s", shorten(oneLine(s.GuardFails.Message)))
-	if n.waits.lasted(fmt.Sprint("guard ", grid.Metadata.UID, grid.Metadata.Generation)) < patienceForGuard {
+	waiting := notYet("its data grid can't start with our containers, and gets another pod: %s", shorten(oneLine(s.GuardFailure.Message)))
+	if n.waits.lasted(fmt.Sprint("guard ", grid.Metadata.UID, grid.Metadata.Generation)) < guardFallbackDelay {
 		return waiting
 	}
 	if err := n.deleteEndedPods(ctx, grid); err != nil {
 		return err
 	}
-	// An interrupted attempt may have changed the template already. Then that one is tried first.
+	// An interrupted call may have changed the template without replacing the pod. In that case, try that template
+	// first, and don't fall back further.
 	if grid.Status.UpdatedReplicas >= grid.Status.Replicas {
-		lacksImage := s.GuardFails.Reason == model.ReasonImagePullFailed
-		choice.cause, choice.hasResources = s.GuardFails.Message, template.Spec.guardHasResources()
+		lacksImage := s.GuardFailure.Reason == model.ReasonImagePullFailed
+		choice.cause, choice.hasResources = s.GuardFailure.Message, template.Spec.guardHasResources()
 		switch {
 		case choice.Image == "", lacksImage && choice.Image == cmp.Or(template.image(prepareContainer), template.image(awaitContainer)):
 			choice.level = onlyGrid
-		case s.GuardFails.Reason == model.ReasonPodsRefused:
+		case s.GuardFailure.Reason == model.ReasonPodsRefused:
 			choice.level = template.Spec.guardLevel()
 			choice = choice.afterRefusal(&template.Spec)
 		case !lacksImage:

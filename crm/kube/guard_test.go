@@ -47,7 +47,7 @@ func TestTheGuardFitsItsSite(t *testing.T) {
 		"an old agent":               {oldAgent: true, lacks: "template"},
 	} {
 		var accepted string
-		n, err := Open(Config{Namespace: "oaas", Site: &tunnel.Site{Cluster: "edge", Through: roundTripper(func(r *http.Request) (*http.Response, error) {
+		n, err := Open(Config{Namespace: "oaas", Site: &tunnel.Site{Cluster: "edge", Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 			code := http.StatusNotFound
 			switch {
 			case r.Method == http.MethodPatch:
@@ -164,15 +164,15 @@ func TestAnInterruptedFallbackGoesOn(t *testing.T) {
 		})
 		grid := decoded[deployment](t, `{"metadata":{"name":"u-odgm"},"spec":{"paused":true,"replicas":1},"status":{"replicas":1}}`)
 		stuck := decoded[pod](t, `{"status":{"initContainerStatuses":[{"name":"prepare-volume","state":{"waiting":{"reason":"ErrImagePull"}}}]}}`)
-		s := State{GuardFails: guardTrouble(&grid, []pod{stuck}), seen: &unit{base: "u", deployments: []deployment{grid}}}
+		s := State{GuardFailure: guardTrouble(&grid, []pod{stuck}), seen: &unit{base: "u", deployments: []deployment{grid}}}
 		for range 2 {
-			if err := n.FallBack(t.Context(), &s, nil); !errors.Is(err, ErrNotYet) {
+			if err := n.DowngradeGuard(t.Context(), &s, nil); !errors.Is(err, ErrNotYet) {
 				t.Fatal(err)
 			}
-			<-time.After(patienceForGuard)
+			<-time.After(guardFallbackDelay)
 		}
-		if s.GuardFails.Reason == "" || !slices.Equal(managers, []string{manager}) {
-			t.Errorf("got %+v, and patches by %v", s.GuardFails, managers)
+		if s.GuardFailure.Reason == "" || !slices.Equal(managers, []string{manager}) {
+			t.Errorf("got %+v, and patches by %v", s.GuardFailure, managers)
 		}
 	})
 }

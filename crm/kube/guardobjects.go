@@ -12,15 +12,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// DialGuard connects to the guard in a pod, and returns its report. If that has ServesObjects, the connection goes on
-// with the protocol of package guarded. The caller must close it.
+// DialGuard connects to the guard in a pod, and returns the connection and the guard's report. If the report has
+// ServesObjects, the connection then speaks the protocol of package guarded. The caller must close the connection.
 func DialGuard(ctx context.Context, n *Namespace, pod string) (net.Conn, tunnel.GuardReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return greetGuard(ctx, n, pod, tunnel.AskObjects)
 }
 
-// greetGuard sends the first byte, and reads the report.
+// greetGuard connects to the guard in a pod, sends the one-byte request question, and reads the guard's report.
 func greetGuard(ctx context.Context, n *Namespace, pod string, question byte) (_ net.Conn, r tunnel.GuardReport, _ error) {
 	conn, err := n.dialPod(ctx, pod, tunnel.GuardPort)
 	if err != nil {

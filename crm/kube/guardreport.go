@@ -14,16 +14,16 @@ const maxGuardReport = 8 << 10
 
 // GuardState is what the pod of a data grid shows of its guard.
 type GuardState struct {
-	// Exists means that the pod has a guard, and Runs that its container runs.
+	// Exists means that the pod has a guard container, and Runs means that this container is running.
 	Exists, Runs bool
-	// Dropped is why the pod has none, if it could not start with one.
-	Dropped string
+	// DropReason is why the pod has no guard, if it could not start with one.
+	DropReason string
 }
 
 func (p *pod) guardState() GuardState {
 	return GuardState{
 		Exists: p.Spec.named(guardContainer) != nil, Runs: p.statusOf(guardContainer).State.Running != nil,
-		Dropped: shorten(oneLine(p.Metadata.Annotations[droppedAnnotation])),
+		DropReason: shorten(oneLine(p.Metadata.Annotations[droppedAnnotation])),
 	}
 }
 
@@ -42,7 +42,7 @@ func (n *Namespace) AskGuard(ctx context.Context, pod string) (tunnel.GuardRepor
 // objects. What it reports about the disk still counts, because that protects the volume.
 func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	d := r.Disk
-	r.VolumeID, r.Written = shorten(oneLine(r.VolumeID)), shorten(oneLine(r.Written))
+	r.VolumeID, r.WriteFingerprint = shorten(oneLine(r.VolumeID)), shorten(oneLine(r.WriteFingerprint))
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
 		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects && r.KnowsChanges, GridHangs: d.GridHangs,
@@ -51,14 +51,15 @@ func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	return r
 }
 
-// spareIfFull returns ErrNotYet if one of the pods has a data grid that we must not stop unasked. A successor could not
-// start on a full volume, and would cut the journal of one that was full. The unit's record may be too old to tell.
+// spareIfFull returns ErrNotYet if the guard in one of the pods reports that the volume is or was full. We must not
+// stop such a data grid on our own: a new one could not start on a full volume, and would truncate the journal on a
+// volume that was full. It asks the guards directly, because the unit's record may be out of date.
 func (n *Namespace) spareIfFull(ctx context.Context, grids []pod) error {
 	for i := range grids {
 		if !grids[i].guardState().Runs || grids[i].Metadata.deleting() {
 			continue
 		}
-		// A silent guard must not hold up a release.
+		// Ignore errors: a guard that does not answer must not block a rollout.
 		if report, err := n.AskGuard(ctx, grids[i].Metadata.Name); err == nil && report.Disk.Full != "" {
 			return notYet("the running data grid stays, because its volume is or was full")
 		}
@@ -74,10 +75,11 @@ func oneOf[T comparable](value T, known ...T) (none T) {
 	return none
 }
 
-// ProbeVariable tells a guard which shard to ask for a sign of life.
-const ProbeVariable = "GUARDED_SHARD"
+// ProbeShardEnvVar is the environment variable that tells a guard which shard to query, to check that the data grid
+// still responds.
+const ProbeShardEnvVar = "GUARDED_SHARD"
 
-// probedShard returns the value of ProbeVariable for the pod of a data grid.
+// probedShard returns the value of ProbeShardEnvVar for the pod of a data grid.
 func (s *podSpec) probedShard() string {
 	collections, err := s.collections()
 	if err != nil || len(collections[0].Held) == 0 {
@@ -86,7 +88,7 @@ func (s *podSpec) probedShard() string {
 	return fmt.Sprintf("%d %d %q", s.gridPort(), collections[0].Held[0], collections[0].Name)
 }
 
-// ProbeLocalShard asks the shard in a value of ProbeVariable for a missing object. It returns at any reply, or when ctx ends.
+// ProbeLocalShard asks the shard in a value of ProbeShardEnvVar for a missing object. It returns at any reply, or when ctx ends.
 func ProbeLocalShard(ctx context.Context, value string) {
 	var port int64
 	var of Shard

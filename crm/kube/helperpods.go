@@ -10,7 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Our Role can't create a pod, so each helper is a Deployment: an isolated data grid, a watcher, or the pull of an image.
+// Our Role may not create pods, so each helper pod is run by a Deployment. The helpers are the isolated data grid of a
+// restore, the watcher of an agent's upgrade, and the pod that pre-pulls an image.
 
 // podTemplate returns the whole spec of a Deployment's pods.
 func (n *Namespace) podTemplate(ctx context.Context, name string) (map[string]any, error) {
@@ -24,7 +25,8 @@ func (n *Namespace) podTemplate(ctx context.Context, name string) (map[string]an
 	return d.Spec.Template.Spec, err
 }
 
-// beside limits the spec of a pod to the machine of another pod, if that has one.
+// beside adds a node affinity to spec, so that its pod runs on the same machine as p. It changes nothing if p is not
+// scheduled.
 func beside(p *pod, spec map[string]any) map[string]any {
 	if p.Spec.NodeName != "" {
 		term := map[string]any{"matchFields": []any{map[string]any{"key": "metadata.name", "operator": "In", "values": []any{p.Spec.NodeName}}}}
@@ -33,7 +35,8 @@ func beside(p *pod, spec map[string]any) map[string]any {
 	return spec
 }
 
-// asOwner returns the reference with which Kubernetes deletes an object together with the unit.
+// asOwner returns an owner reference to the unit's ClassRuntime, so that Kubernetes deletes an object together with the
+// unit.
 func (u *unit) asOwner() map[string]any {
 	return map[string]any{"apiVersion": classRuntimes.Group + "/" + classRuntimes.Version, "kind": "ClassRuntime", "name": u.runtime.Metadata.Name, "uid": u.runtime.Metadata.UID}
 }
@@ -49,7 +52,7 @@ func (n *Namespace) makeHelper(ctx context.Context, name string, labels, owner, 
 	})
 }
 
-// deleteDeployment also succeeds if the Deployment is gone.
+// deleteDeployment deletes a Deployment by name. It is no error if the Deployment does not exist.
 func (n *Namespace) deleteDeployment(ctx context.Context, name string) error {
 	err := n.failed("delete", deployments, n.of(deployments).Delete(ctx, name, metav1.DeleteOptions{}))
 	if errors.Is(err, ErrNotFound) {
@@ -58,13 +61,15 @@ func (n *Namespace) deleteDeployment(ctx context.Context, name string) error {
 	return err
 }
 
-// patienceForHelper outlasts a short cut of the uplink, and the start after a power cut.
-const patienceForHelper = 45 * time.Second
+// helperFailureDelay is how long the problem of a helper pod must last before it counts as a failure. It is longer than
+// a brief outage of the uplink, and than a site's start after a power cut.
+const helperFailureDelay = 45 * time.Second
 
-// helperFailure returns why a helper's pod does not start, once that has lasted. A slow pull is no failure.
+// helperFailure returns why a helper's pod does not start, once the problem has lasted for helperFailureDelay.
+// Otherwise it returns "". A slow image pull is no failure.
 func (n *Namespace) helperFailure(d *deployment, own []pod) string {
 	t := explain(d, own)
-	if t.Reason == "" || t.Reason == model.ReasonNeverReady || n.waits.lasted(t.Reason+d.Metadata.UID) < patienceForHelper {
+	if t.Reason == "" || t.Reason == model.ReasonNeverReady || n.waits.lasted(t.Reason+d.Metadata.UID) < helperFailureDelay {
 		return ""
 	}
 	return shorten(oneLine(t.Message))

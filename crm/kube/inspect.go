@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The platform's chart gives its gateway and its router this label, and their names as the label app.
+// The platform's Helm chart gives the gateway and router pods the label platform=oaas, and the label app=gateway or
+// app=router.
 const (
 	platformLabel, platformValue = "platform", "oaas"
 	gatewayApp, routerApp        = "gateway", "router"
@@ -16,7 +17,8 @@ const (
 // Inspection finds out what the phases of units do not show: whether the gateway reaches them, and whether
 // they would start offline. It changes nothing. Its methods must not be called concurrently.
 type Inspection struct {
-	// Offline has the site's obstacles outside its units. It is nil if the cluster is connected directly.
+	// Offline lists what would keep the site from starting without its uplink, apart from its units. It is nil if the
+	// cluster has no agent.
 	Offline *model.OfflineStart
 
 	n       *Namespace
@@ -25,15 +27,17 @@ type Inspection struct {
 
 // Findings are the result of an Inspection for one unit.
 type Findings struct {
-	// GatewayFailure says why calls through the gateway don't reach the unit. It is empty if they do, if the
-	// cluster has no gateway, and if the unit's own data grid is not ready. Doubtful means that we can't tell.
+	// GatewayFailure says why calls through the gateway don't reach the unit. It is empty if they do, if the cluster
+	// has no gateway, and if the unit's own data grid is not ready. Inconclusive means that the data grid did not
+	// answer a direct connection either, so we can't tell whether the gateway is at fault.
 	GatewayFailure string
-	Doubtful       bool
+	Inconclusive   bool
 	// Obstacles are the containers that need the site's uplink to start.
 	Obstacles []model.OfflineObstacle
 }
 
-// Inspect reads the pods of the platform. The caller must close the result.
+// Inspect begins an Inspection by listing the pods of the gateway, the router and, at a site, the agent. The caller
+// must close the result.
 func (n *Namespace) Inspect(ctx context.Context) (*Inspection, error) {
 	platform, err := list[pod](ctx, n, pods, platformLabel, platformValue)
 	if err != nil {
@@ -51,7 +55,7 @@ func (n *Namespace) Inspect(ctx context.Context) (*Inspection, error) {
 	return in, err
 }
 
-// Unit inspects one unit. Its Obstacles are looked for only at a site.
+// Unit inspects one unit. It fills in Findings.Obstacles only at a site.
 func (in *Inspection) Unit(ctx context.Context, id string) (found Findings, err error) {
 	isSite := in.Offline != nil
 	var own []pod
@@ -60,7 +64,7 @@ func (in *Inspection) Unit(ctx context.Context, id string) (found Findings, err 
 			return Findings{}, err
 		}
 	}
-	found.GatewayFailure, found.Doubtful = in.probe(ctx, podsOf(own, gridName(baseName(runtimeName(id)))))
+	found.GatewayFailure, found.Inconclusive = in.probe(ctx, podsOf(own, gridName(baseName(runtimeName(id)))))
 	if isSite {
 		modules, err := in.n.missingModules(ctx, own)
 		if err != nil {

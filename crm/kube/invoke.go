@@ -14,15 +14,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The calls that run a method, with their protobuf field numbers. Both take a partition (1), a
-// collection (3), the name of a binding (4) and a payload (6); the second also the id of an object
-// (7). They return a payload (1) and a status (2).
+// These are the data grid's gRPC methods that invoke a method of a class. The numbers are protobuf field numbers. Both
+// take a partition (1), a collection (3), the name of a binding (4) and a payload (6); the second also takes the id of
+// an object (7). They return a payload (1) and a status (2).
 const (
 	invokeFunctionMethod = "/oprc.OprcFunction/InvokeFn"
 	invokeObjectMethod   = "/oprc.OprcFunction/InvokeObj"
 )
 
-// callStatuses are the statuses by their numbers.
+// callStatuses maps the status numbers in a data grid's response to our statuses.
 var callStatuses = []model.CallStatus{model.CallOkay, model.CallInvalidRequest, model.CallAppError, model.CallSystemError}
 
 // Invoke runs a method in a data grid, at most once. After an error with the code unknown_outcome
@@ -65,7 +65,8 @@ func (n *Namespace) Invoke(ctx context.Context, grid model.RunningGrid, collecti
 	return result, nil
 }
 
-// failedCall interprets the gRPC error of a call. answered is true if the data grid sent it.
+// failedCall converts the gRPC error of an invocation. answered is true if the error came from the data grid, and not
+// from the connection.
 func failedCall(err error, answered bool) (model.CallResult, error) {
 	switch said := status.Convert(err); {
 	case said.Code() == codes.DeadlineExceeded, said.Code() == codes.Canceled && answered: // the data grid's own timer
@@ -77,7 +78,8 @@ func failedCall(err error, answered bool) (model.CallResult, error) {
 	case said.Code() == codes.Unavailable:
 		return model.CallResult{}, lostAnswer("the data grid got no answer from the function: "+oneLine(said.Message()), err)
 	default:
-		// For example, a module is not loaded or has run out of fuel.
+		// The data grid could not run the method: for example, a WebAssembly module is not loaded or has used up its
+		// fuel (its CPU budget).
 		return model.CallResult{Status: model.CallSystemError, Payload: []byte(said.Message())}, nil
 	}
 }

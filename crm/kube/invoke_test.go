@@ -17,7 +17,7 @@ func callable(t *testing.T) (*platform, model.RunningGrid) {
 	p := newPlatform(t)
 	p.deploy("u", "cart:1")
 	p.until("protect", func() error { return p.ReadAndProtect(t.Context()) })
-	p.until("run", p.look("u", "cart:1", func(s kube.State) bool { return s.Current && s.Ready && s.Protected }))
+	p.until("run", p.look("u", "cart:1", func(s kube.State) bool { return s.UpToDate && s.Ready && s.Protected }))
 	p.pass(time.Minute)
 	grid, err := p.RunningGrid(t.Context(), "u")
 	if err != nil {

@@ -16,25 +16,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A restore reads and writes a claim that is set aside through an isolated data grid: a copy of the unit's, which
-// only a port-forward reaches. It has none of the labels by which Services, the CRM and this package find data grids.
+// A restore reads and writes a claim that is not being served from (it is "set aside", see claimpair.go). It does so
+// through an isolated data grid: a copy of the unit's data grid that only a port-forward can reach. The copy has none
+// of the labels by which Services, the CRM and this package find data grids.
 
-// isolatedLabel holds the name of the volume on the Deployment of an isolated data grid, and on its pod.
+// isolatedLabel is on the Deployment and the pod of an isolated data grid. Its value is the name of the volume.
 const isolatedLabel = "oprc-pm/isolated"
 
-// unspoolContainer is the init container that writes the objects which no call can write.
+// unspoolContainer is the init container that adds the guard's spool to the data grid's files. The spool holds the
+// restored objects that can't be written through the data grid's API.
 const unspoolContainer = "unspool"
 
-// patienceForServer is how long a restore waits for the container that serves objects. It then calls the data grid.
-const patienceForServer = time.Minute
+// guardStartTimeout is how long a restore waits for the guard container, which serves objects, to start. After that,
+// the restore calls the data grid directly.
+const guardStartTimeout = time.Minute
 
-// volume returns the name by which plans know both claims.
+// volume returns the original claim name, which plans use for both claims of the volume.
 func (r *Restoration) volume() string { return model.BaseClaim(r.Claim) }
 
 func (r *Restoration) isolatedName() string { return r.volume() + "-isolated" }
 
-// Open starts the isolated data grid on a claim that is set aside, and returns it once it has opened all shards.
-// With unspool, its pod first adds the guard's spool to the files. Never set that for a claim that has served.
+// Open starts the isolated data grid on a claim that is set aside, and returns the data grid once it has opened all
+// shards. If unspool is set, an init container first adds the objects that the guard has spooled to the data grid's
+// files. Never set unspool for a claim that a unit has served from.
 func (r *Restoration) Open(ctx context.Context, claim string, unspool bool) (none model.RunningGrid, _ error) {
 	pair, err := r.n.claimsOf(ctx, claim)
 	if err != nil {
@@ -66,7 +70,7 @@ func (r *Restoration) Open(ctx context.Context, claim string, unspool bool) (non
 	if err != nil {
 		return none, err
 	}
-	if guard := gridOf(own).Guard; guard.Exists && !guard.Runs && r.n.waits.lasted("guard "+grid.Process) < patienceForServer {
+	if guard := gridOf(own).Guard; guard.Exists && !guard.Runs && r.n.waits.lasted("guard "+grid.Process) < guardStartTimeout {
 		return none, errIsolatedStarts
 	}
 	return grid, r.awaitShards(ctx, own, grid)
@@ -145,18 +149,19 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string, unspool b
 		first["name"], first["args"] = unspoolContainer, []any{"unspool", string(model.SyncPeriodic), model.VolumeMount}
 		pod["initContainers"] = []any{first}
 	}
-	// The unit's data grid will read the files that this one writes.
+	// Use the image that the unit's data grid runs, because that data grid will read the files that the isolated one
+	// writes.
 	itemNamed(pod["containers"], gridContainer)["image"] = cmp.Or(gridOf(own).Image, u.grid().gridImage())
 	return r.n.makeHelper(ctx, r.isolatedName(), map[string]any{isolatedLabel: r.volume()}, u.asOwner(), pod)
 }
 
-// isolate turns the spec of a data grid's pod into that of an isolated one on a claim.
+// isolate edits the spec of a data grid's pod, so that it becomes an isolated data grid that mounts the given claim.
 func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	container, volume := itemNamed(pod["containers"], gridContainer), itemNamed(pod["volumes"], "data")
 	if container == nil || volume == nil {
 		return invalid("the data grid runs without its volume")
 	}
-	// It finds no router and no other data grid, so no gateway asks it.
+	// With these settings, the data grid discovers no router and no other data grid, so no gateway sends calls to it.
 	env := []any{
 		map[string]any{"name": "OPRC_ZENOH_MODE", "value": "peer"},
 		map[string]any{"name": "OPRC_ZENOH_SCOUTING_MULTICAST_ENABLED", "value": "false"},
@@ -177,17 +182,20 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	}
 	container["env"], container["imagePullPolicy"] = env, "IfNotPresent"
 	delete(container, "envFrom")
-	// It reads a whole spool into its memory, which the limit for the class's daily work need not allow.
+	// Remove the memory limit. The data grid reads a whole spool into memory, which may take more than the class's
+	// limit allows.
 	resources, _ := container["resources"].(map[string]any)
 	limits, _ := resources["limits"].(map[string]any)
 	delete(limits, "memory")
 	containers := []any{container}
-	// The cluster has admitted the unit's guard, so it admits this copy, which only serves objects.
+	// Keep the guard container, but only to serve objects. The cluster's policies have admitted the unit's guard, so
+	// they admit this copy too.
 	if server := itemNamed(pod["containers"], guardContainer); server != nil && agent.ServesObjects {
 		server["image"], server["args"] = agent.Image, []any{"objects", string(model.SyncPeriodic), model.VolumeMount}
 		containers = append(containers, server)
 	}
-	// Nothing marks the journals of a new claim, so it is filled without a sync for each write.
+	// Without the guard's init container, the journals of a new claim get no sync flag. So the claim is filled without
+	// a sync for each write.
 	delete(pod, "initContainers")
 	delete(pod, "shareProcessNamespace")
 	volume["persistentVolumeClaim"] = map[string]any{"claimName": claim}
@@ -195,8 +203,8 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	return nil
 }
 
-// withoutMethods removes the routes from the value of ODGM_COLLECTION. A data grid then compiles no module, and
-// calls no function.
+// withoutMethods removes the method routes from the value of the environment variable ODGM_COLLECTION. A data grid then
+// compiles no module, and calls no function.
 func withoutMethods(text string) (string, error) {
 	var collections []map[string]json.RawMessage // the ids of shards don't fit into a float
 	if err := json.Unmarshal([]byte(text), &collections); err != nil {
@@ -209,7 +217,7 @@ func withoutMethods(text string) (string, error) {
 	return string(encoded), err
 }
 
-// itemNamed returns the object with a name in a decoded list, or nil.
+// itemNamed returns the item of a decoded JSON list whose field "name" has the given value, or nil.
 func itemNamed(list any, name string) map[string]any {
 	items, _ := list.([]any)
 	for _, item := range items {

@@ -41,8 +41,9 @@ func (n *Namespace) knative(ctx context.Context, base string) ([]knativeService,
 // deploymentTemplates are the names of the CRM's templates that run functions in Deployments.
 var deploymentTemplates = []string{"k8s_deployment", "deployment", "k8s", "dev", "edge"}
 
-// refuseKnative returns an error if the CRM may run the functions of a new unit on Knative. Its
-// choice shows only when their pods are already starting, without secrets.
+// refuseKnative returns an error if the CRM might run the functions of a new unit on Knative, where we can't give them
+// secrets. We must check in advance: by the time the CRM's choice is visible, the pods are already starting without
+// their secrets.
 func (n *Namespace) refuseKnative(ctx context.Context, planned *model.DeploymentUnit) error {
 	if slices.Contains(deploymentTemplates, planned.SelectedTemplate) {
 		return nil

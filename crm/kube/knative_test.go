@@ -33,7 +33,7 @@ func TestKnative(t *testing.T) {
 		name, unit string
 		want       State
 	}{
-		{"ready", unit, State{Current: true, Carried: true, Ready: true}},
+		{"ready", unit, State{UpToDate: true, SpecApplied: true, Ready: true}},
 		{"next revision does not start", edit(unit, "latestCreatedRevisionName: u-1", "latestCreatedRevisionName: u-2", `status: "True"}]}
 ---
 kind: Service`, `status: "False", message: 'Revision "u-2" failed'}]}
@@ -43,7 +43,7 @@ kind: Service`), State{Ready: true, Trouble: Trouble{Reason: model.ReasonNeverRe
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s, n := newAPIServer(t, test.unit)
-			got, err := n.Look(t.Context(), "u", sampleFunctions("x:1"))
+			got, err := n.ObserveUnit(t.Context(), "u", sampleFunctions("x:1"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -71,7 +71,7 @@ func TestRunningKnativeFunctionGetsNoSecrets(t *testing.T) {
 	if err := n.Change(t.Context(), "u", wanted); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "env_templates") || len(s.written()) > 0 {
 		t.Errorf("got %v, want a refusal that names env_templates, and no write", err)
 	}
-	if got, err := n.Look(t.Context(), "u", wanted); err != nil || got.Current || !got.Ready || !got.Differs {
+	if got, err := n.ObserveUnit(t.Context(), "u", wanted); err != nil || got.UpToDate || !got.Ready || !got.NeedsChange {
 		t.Errorf("got %+v, %v, want a unit that serves and differs", got, err)
 	}
 }

@@ -9,17 +9,19 @@ import (
 
 const credentialVersion = "client.authentication.k8s.io/v1"
 
-// SiteVariable tells the plugin of a kubeconfig which site its credential is for. An older plugin ignores it.
-const SiteVariable = "OPRC_KUBECTL_SITE"
+// SiteEnvVar is the environment variable that tells a kubeconfig's exec plugin for which site a credential is needed.
+// An older plugin ignores it.
+const SiteEnvVar = "OPRC_KUBECTL_SITE"
 
 // SitesKubeconfig describes a kubeconfig that reaches sites through the control plane.
 type SitesKubeconfig struct {
-	// Server is the URL of the control plane. Authorities, in PEM form, are empty for those of the system.
+	// Server is the URL of the control plane. Authorities are its CA certificates in PEM form; if they are empty, the
+	// system's are used.
 	Server      string
 	Authorities []byte
 	// Plugin is the command that prints an ExecCredential.
 	Plugin []string
-	// Namespaces has the namespace of each site.
+	// Namespaces maps each site to its Kubernetes namespace.
 	Namespaces map[string]string
 }
 
@@ -30,9 +32,10 @@ func (k SitesKubeconfig) YAML() ([]byte, error) {
 		plugin := &api.ExecConfig{
 			APIVersion: credentialVersion, Command: k.Plugin[0], Args: k.Plugin[1:], InteractiveMode: api.NeverExecInteractiveMode,
 			InstallHint: "Run oprc-pm clusters kubeconfig again on this machine.",
-			Env:         []api.ExecEnvVar{{Name: SiteVariable, Value: site}},
+			Env:         []api.ExecEnvVar{{Name: SiteEnvVar, Value: site}},
 		}
-		// kubectl merges files by these names, and a site's own entry must never get the admin's token.
+		// Include the server in the names of the cluster and the user. kubectl merges kubeconfig files by these names,
+		// and an entry that leads directly to the site must never get the admin's token.
 		cluster := site + "@" + k.Server
 		file.Clusters[cluster] = &api.Cluster{Server: k.Server + "/api/v1/clusters/" + url.PathEscape(site) + "/kubernetes", CertificateAuthorityData: k.Authorities}
 		file.AuthInfos[cluster] = &api.AuthInfo{Exec: plugin}
@@ -41,7 +44,7 @@ func (k SitesKubeconfig) YAML() ([]byte, error) {
 	return clientcmd.Write(*file)
 }
 
-// ExecCredential returns what a plugin prints for kubectl, as JSON.
+// ExecCredential returns the object that an exec plugin prints as JSON, to give kubectl a token.
 func ExecCredential(token string) map[string]any {
 	return map[string]any{"apiVersion": credentialVersion, "kind": "ExecCredential", "status": map[string]string{"token": token}}
 }

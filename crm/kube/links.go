@@ -17,17 +17,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A new port-forward costs a TLS handshake and many round trips, so the requests of users share one
-// for each data grid.
+// A new port-forward costs a TLS handshake and many round trips. So users' requests share one cached connection (a
+// link) to each data grid.
 const (
-	// maxLinks is how many links a namespace keeps. Further ones serve one request each.
+	// maxLinks is how many connections to data grids a namespace caches. Further connections are closed after one
+	// request.
 	maxLinks = 32
 	// linkIdle is how long an unused link stays open.
 	linkIdle = 30 * time.Second
-	// linkPatience is how long a kept link may be silent before a new one takes its place.
-	linkPatience = 2 * time.Second
-	// linkWindow is how much a data grid may send in one round trip. streamWindow is how much of one
-	// answer it may send before we accept the answer's size; gRPC then allows the rest at once.
+	// linkProbeTimeout is how long a cached connection may take to answer a probe before it is replaced with a new one.
+	linkProbeTimeout = 2 * time.Second
+	// linkWindow and streamWindow are the HTTP/2 flow control windows of the connection and of each call. So linkWindow
+	// is how much a data grid may send in one round trip. streamWindow is how much of one response it may send before
+	// we have accepted the response's size; gRPC then allows the rest at once.
 	linkWindow, streamWindow = 16 << 20, 256 << 10
 )
 
@@ -36,11 +38,11 @@ const (
 type link struct {
 	*grpc.ClientConn
 	forward net.Conn
-	// failure is that of the port-forward, see podConn.
+	// failure holds the kubelet's error if the port-forward has failed, see podConn.failure.
 	failure *atomic.Pointer[Error]
 	process string
 
-	// The mutex of links guards users and idle.
+	// users counts the current users of the connection, and idle closes it when it is unused. links.mu guards both.
 	users int
 	idle  *time.Timer
 }
@@ -50,7 +52,7 @@ func (l *link) close() {
 	_ = l.forward.Close() // gRPC closes it only if it has used it
 }
 
-// refused returns the kubelet's words if it could not reach the data grid's port, and otherwise nil.
+// refused returns the kubelet's error if the kubelet could not reach the data grid's port, and otherwise nil.
 func (l *link) refused() error {
 	if failure := l.failure.Load(); failure != nil {
 		return failure
@@ -58,17 +60,17 @@ func (l *link) refused() error {
 	return nil
 }
 
-// links holds the links that are kept. The zero value is ready for use.
+// links is the cache of connections to data grids. The zero value is ready for use.
 type links struct {
 	listings listings
 
-	// mu guards kept, which is keyed by model.RunningGrid.Process, and closed.
+	// mu guards kept and closed. kept is keyed by model.RunningGrid.Process.
 	mu     sync.Mutex
 	kept   map[string]*link
 	closed bool
 }
 
-// take returns the link to a process, or nil.
+// take returns the cached link to a data grid's process, or nil. The caller must release the link.
 func (s *links) take(process string) *link {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +82,7 @@ func (s *links) take(process string) *link {
 	return l
 }
 
-// keep offers a new link, which its first user still holds, to other users.
+// keep adds a new link to the cache, if there is room. The caller still holds the link, and must release it.
 func (s *links) keep(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +110,7 @@ func (s *links) release(l *link) {
 	}
 }
 
-// drop gives a link no new users. Its last user closes it.
+// drop removes a link from the cache. The link is closed once its last user has released it.
 func (s *links) drop(l *link) {
 	s.mu.Lock()
 	kept, unused := s.kept[l.process] == l, l.users == 0
@@ -122,7 +124,7 @@ func (s *links) drop(l *link) {
 	}
 }
 
-// close drops all links, and keeps no new ones.
+// close empties the cache, and keeps new links from being cached.
 func (s *links) close() {
 	s.mu.Lock()
 	s.closed = true
@@ -136,12 +138,12 @@ func (s *links) close() {
 	}
 }
 
-// openShard returns a link on which a data grid has just confirmed that a shard is open. The data
-// grid would pass a call for any other shard on, to any class of that name. The question also finds
-// a dead link before anything is sent that must not be repeated. The caller must release the link.
+// openShard returns a link on which a data grid has just confirmed that a shard is open. Without that check, the data
+// grid would forward a call for a shard that it lacks to any class of the same name. The check also detects a dead link
+// before we send a request that must not be repeated. The caller must release the link.
 func (n *Namespace) openShard(ctx context.Context, grid model.RunningGrid, shard Shard) (*link, error) {
 	if l := n.links.take(grid.Process); l != nil {
-		asking, cancel := context.WithTimeout(ctx, linkPatience)
+		asking, cancel := context.WithTimeout(ctx, linkProbeTimeout)
 		err := l.probe(asking, shard)
 		cancel()
 		if err == nil {
@@ -173,11 +175,12 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 func newLink(forward net.Conn, failure *atomic.Pointer[Error], grid model.RunningGrid) (*link, error) {
 	var used atomic.Bool
 	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		// An export may reach a link late, and gRPC would close the connection after 30 idle minutes.
+		// Disable the idle timeout. An export may hold a link for long before it uses it, and gRPC would close the
+		// connection after 30 idle minutes.
 		grpc.WithIdleTimeout(0),
 		grpc.WithReadBufferSize(0), // the port-forward has a buffer
 		grpc.WithStaticConnWindowSize(linkWindow), grpc.WithStaticStreamWindowSize(streamWindow),
-		// Without a copy of the request, gRPC cannot send it again.
+		// A request must never be sent twice. With a retry buffer of size 0, gRPC keeps no copy that it could resend.
 		grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.ForceCodec(bytesCodec{}), grpc.MaxRetryRPCBufferSize(0)),
 		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
 			if used.Swap(true) {

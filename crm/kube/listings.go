@@ -8,14 +8,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A data grid loads the rest of a shard for each step of a listing, on a thread that also serves calls. Two listings
-// at once can take all its threads, and it works on after its caller has given up.
+// Listing objects is expensive. For each page, a data grid loads the whole rest of the shard, on a thread that also
+// serves calls. Two listings at once can take all its threads, and it keeps working on a listing after the caller has
+// given up.
 
-// listingRest is how long a data grid gets no listing after one has timed out. A call that ended before
-// slowListing only had a caller with little time left.
-const listingRest, slowListing = 5 * time.Minute, time.Minute
+// listingCooldown is how long we send a data grid no listing after one has timed out. A timeout counts only if the call
+// took at least slowListing; an earlier timeout just means that the caller had little time left.
+const listingCooldown, slowListing = 5 * time.Minute, time.Minute
 
-var errListingRests = model.Errorf(model.CodeClusterTimeout,
+var errListingCooldown = model.Errorf(model.CodeClusterTimeout,
 	"the data grid did not finish its last listing in time, and another one would hold up its calls; try again in five minutes")
 
 // listings lets each data grid work on one listing at a time. The zero value is ready for use.
@@ -25,14 +26,15 @@ type listings struct {
 	last map[string]*listing
 }
 
-// listing is a call that runs, or that has timed out at timedOut. done is closed when it has returned.
+// listing is a list call that is running, or that has timed out at timedOut. done is closed when the call has returned.
 type listing struct {
 	done     chan struct{}
 	timedOut time.Time
 }
 
-// inTurn makes a call once no other one runs in the process.
-func (s *listings) inTurn(ctx context.Context, process string, call func() error) error {
+// runExclusive runs call once no other listing runs in the data grid's process. It fails if the last listing there has
+// timed out within listingCooldown.
+func (s *listings) runExclusive(ctx context.Context, process string, call func() error) error {
 	own := &listing{done: make(chan struct{})}
 	for other := s.take(process, own); other != own; other = s.take(process, own) {
 		select {
@@ -41,7 +43,7 @@ func (s *listings) inTurn(ctx context.Context, process string, call func() error
 			return &model.Error{Code: model.CodeClusterTimeout, Message: "the data grid is busy with another listing", Err: ctx.Err()}
 		}
 		if !other.timedOut.IsZero() {
-			return errListingRests
+			return errListingCooldown
 		}
 	}
 	began := time.Now()
@@ -57,12 +59,13 @@ func (s *listings) inTurn(ctx context.Context, process string, call func() error
 	return err
 }
 
-// take gives a free process to own, and returns the listing that has the process.
+// take registers own as the listing of a process, unless the process already has one. It returns the listing that is
+// registered.
 func (s *listings) take(process string, own *listing) *listing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, l := range s.last {
-		if !l.timedOut.IsZero() && time.Since(l.timedOut) >= listingRest {
+		if !l.timedOut.IsZero() && time.Since(l.timedOut) >= listingCooldown {
 			delete(s.last, key)
 		}
 	}

@@ -21,7 +21,7 @@ func TestListingsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s listings
 		list := func(process string, result error) error {
-			return s.inTurn(t.Context(), process, func() error { <-time.After(slowListing); return result })
+			return s.runExclusive(t.Context(), process, func() error { <-time.After(slowListing); return result })
 		}
 		want := func(got, want error) {
 			t.Helper()
@@ -39,11 +39,11 @@ func TestListingsTakeTurns(t *testing.T) {
 		}
 
 		late := model.Errorf(model.CodeClusterTimeout, "late")
-		want(s.inTurn(t.Context(), "a", func() error { return late }), late)
+		want(s.runExclusive(t.Context(), "a", func() error { return late }), late)
 		want(list("a", late), late)
-		want(list("a", nil), errListingRests)
+		want(list("a", nil), errListingCooldown)
 		want(list("b", nil), nil)
-		<-time.After(listingRest)
+		<-time.After(listingCooldown)
 		want(list("a", nil), nil)
 	})
 }
@@ -62,7 +62,7 @@ func TestOpenShardsAreCountedWithoutStats(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	g := &DataGrid{link: &link{ClientConn: conn}, patience: time.Minute}
+	g := &DataGrid{link: &link{ClientConn: conn}, probeTimeout: time.Minute}
 	if got, err := g.countOpen(t.Context(), []Shard{{"c", 0}, {"c", 1}}); got != 2 || err != nil {
 		t.Errorf("got %d, %v, want 2", got, err)
 	}

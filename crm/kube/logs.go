@@ -23,8 +23,8 @@ const maxLineBytes, maxLogBytes = 8 << 10, 512 << 10
 // LogSource is a container with a log.
 type LogSource struct {
 	Pod, Container string
-	// Troubled: it is not ready, or has restarted.
-	Troubled bool
+	// Unhealthy means that the pod is not ready, or that one of its containers has restarted.
+	Unhealthy bool
 }
 
 // LogSources returns the containers of a unit's functions, or of its data grid.
@@ -60,7 +60,7 @@ func (n *Namespace) LogSources(ctx context.Context, id string, dataGrid bool) ([
 			container = gridContainer
 		}
 		restarted := slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.RestartCount > 0 })
-		sources = append(sources, LogSource{Pod: p.Metadata.Name, Container: container, Troubled: restarted || !p.ready()})
+		sources = append(sources, LogSource{Pod: p.Metadata.Name, Container: container, Unhealthy: restarted || !p.ready()})
 	}
 	slices.SortFunc(sources, func(a, b LogSource) int { return cmp.Compare(a.Pod, b.Pod) })
 	return slices.CompactFunc(sources, func(a, b LogSource) bool { return a.Pod == b.Pod }), nil
@@ -74,7 +74,8 @@ type LogRequest struct {
 	After    time.Time
 }
 
-// Log reads lines. cut reports that older lines were dropped because of the size limit.
+// Log returns the log lines of a container that r selects. cut reports that older lines were dropped because of the
+// size limit.
 func (n *Namespace) Log(ctx context.Context, r LogRequest) (lines []model.LogLine, cut bool, err error) {
 	request := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", r.Pod, "log").Param("container", r.Container).
 		Param("timestamps", "true").Param("previous", strconv.FormatBool(r.Previous)).Param("tailLines", strconv.Itoa(r.Tail))

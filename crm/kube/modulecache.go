@@ -10,10 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// At a site, a new unit gets its modules from the agent's cache. Plans keep the control plane's URLs.
+// At a site, a new unit downloads its modules from the agent's cache. Plans still contain the control plane's URLs of
+// the modules.
 
 const (
-	// containersManager owns our containers in the pod of a data grid: the guard's, or else awaitContainer.
+	// containersManager is the field manager that owns the containers that we add to a data grid's pod: those of the
+	// guard, or else awaitContainer.
 	containersManager = "oprc-pm-modules"
 	awaitContainer    = "await-modules"
 )
@@ -21,14 +23,15 @@ const (
 // cachedModule matches the end of a URL in an agent's cache, and captures the module's id.
 var cachedModule = regexp.MustCompile(tunnel.CachePath + `([0-9a-f]{64})`)
 
-// WithModule returns a function whose module is at another URL.
+// WithModule returns a copy of a function with another URL for its WebAssembly module.
 func WithModule(f model.FunctionDeploymentSpec, url string) model.FunctionDeploymentSpec {
 	f.ProvisionConfig = new(*f.ProvisionConfig)
 	f.ProvisionConfig.WasmModuleURL = &url
 	return f
 }
 
-// asWritten is like the function asWritten, but keeps the unit's URL of a module that it gets from the cache.
+// asWritten is like the package-level function asWritten. But if the unit already loads the same module from the
+// agent's cache, it keeps the cache's URL.
 func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
 	written := asWritten(functions)
 	for i := range min(len(written), len(u.runtime.Spec.Functions)) {
@@ -40,9 +43,10 @@ func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.Funct
 	return written
 }
 
-// awaitCache gives a prepared data grid an init container that waits for its cached modules. After a power cut,
-// the data grid would otherwise start before DNS or the agent, and never try again. The container has the
-// agent's image, which the site has already. A guard takes its place.
+// awaitCache adds an init container to a data grid that has not started. The container waits until the agent serves the
+// cached modules. After a power cut, the data grid would otherwise start before DNS or the agent, fail to load its
+// modules, and never try again. The container uses the agent's image, which the site already has. If a guard is added
+// later, its init container replaces this one.
 func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec, hasLimits bool) error {
 	var urls []string
 	for _, f := range functions {
@@ -61,14 +65,15 @@ func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []mod
 	return n.make(ctx, containersManager, grid, true, map[string]any{"metadata": map[string]any{"name": grid}, "spec": map[string]any{"template": map[string]any{"spec": pod}}})
 }
 
-// awaitingPod returns the fields of a pod's spec that make it wait for modules. hasLimits is true if the data grid has
-// some. A namespace may then demand them of each container, and those of an init container reserve nothing more.
+// awaitingPod returns the fields of a pod spec that make the pod wait for the modules at urls. If the data grid has
+// resource limits (hasLimits), the init container gets requests and limits too. A namespace may demand them of each
+// container, and those of an init container reserve nothing extra.
 func awaitingPod(agent tunnel.GuardImage, urls []string, hasLimits bool) map[string]any {
 	return podWithInit(agent, withResources(ourContainer(awaitContainer, agent.Image, nil, "await", urls), hasLimits))
 }
 
-// withResources gives one of our containers requests and limits, if they are wanted. A guard needs that much memory for
-// the index of a large shop.
+// withResources gives one of our containers requests and limits, if isWanted is true. The memory limit is what a guard
+// needs to index the objects of a large site.
 func withResources(container map[string]any, isWanted bool) map[string]any {
 	if isWanted {
 		container["resources"] = map[string]any{
@@ -87,8 +92,9 @@ func podWithInit(agent tunnel.GuardImage, container map[string]any) map[string]a
 	return pod
 }
 
-// ourContainer returns a container that runs a subcommand of agent. user is nil for that of the image. It requests no
-// resources: that would rank the pod above the CRM's, which then gets no processor while the data grid compiles.
+// ourContainer returns a container that runs a subcommand of oprc-pm agent. If user is nil, it runs as the image's
+// user. It requests no resources: requests would give the pod priority over the CRM's pod, which would then get no CPU
+// while the data grid compiles modules.
 func ourContainer(name, image string, user *int64, command string, args []string) map[string]any {
 	security := map[string]any{
 		"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,

@@ -17,9 +17,10 @@ import (
 const (
 	// firstLine is printed by every data grid when it starts, at any log level.
 	firstLine = "Starting tokio runtime with"
-	// loaderTarget logs the failures of modules, at level WARN.
+	// loaderTarget is the log target under which a data grid reports failures of modules, at level WARN.
 	loaderTarget = "oprc_odgm::wasm_bridge"
-	// shardTarget logs shardOpened after each shard, at level INFO.
+	// shardTarget is the log target under which a data grid prints shardOpened for each shard that it opens, at level
+	// INFO.
 	shardTarget = "oprc_odgm::shard::manager"
 	shardOpened = "Successfully created shard"
 )
@@ -27,12 +28,13 @@ const (
 // loadFailure says why a module did not load. The zero value means that all did.
 type loadFailure struct {
 	cause string
-	// methods are the routes that stay without their module. It is empty if all do.
+	// methods are the methods whose module did not load. It is empty if the failure affects all methods.
 	methods []string
 }
 
-// moduleFailure reads the log of a data grid whose shards are open. It reads from the start, because
-// each failed call adds a line. ErrInvalid means that the log can't tell.
+// moduleFailure looks for a failure to load a module in the log of a data grid whose shards are open. It reads the
+// start of the log, not the end, because each failed call adds a line. ErrInvalid means that the log does not show
+// whether the modules loaded.
 func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int, bindings []string) (none loadFailure, _ error) {
 	lines, whole, err := n.startOfLog(ctx, p, maxLogBytes)
 	if err != nil {
@@ -54,9 +56,9 @@ func (n *Namespace) startOfLog(ctx context.Context, p *pod, limit int64) (lines 
 	return lines, start.N > 0, n.failed("get", podLogs, err)
 }
 
-// failureInLog is moduleFailure for the first lines of a log. whole means that no more follow. Each shard
-// tries once for each route, and the CRM adds a route for each function. So if the class has bindings,
-// only their routes count.
+// failureInLog looks for a failure to load a module in the first lines of a data grid's log. whole means that lines is
+// the entire log. Each shard tries once to load the module of each route. The CRM also adds a route for each function,
+// so if the class has bindings, only the routes of the bindings count.
 func failureInLog(lines []model.LogLine, whole bool, filter string, shards int, bindings []string) (failure loadFailure, err error) {
 	began, opened := false, 0
 	for _, line := range lines {
@@ -100,15 +102,16 @@ type entry struct {
 	}
 }
 
-// A line of text has the time, the level, spans, the target, the file, the message and the fields.
-// Callers and methods choose text in other lines, so the patterns are anchored, and the first word
-// with "::" is the target.
+// These patterns parse the text format of the log. A line has the time, the level, spans, the target, the file, the
+// message and the fields. Callers and methods can put any text into the log, so the patterns are anchored, and only the
+// first word with "::" counts as the target.
 var (
 	textEntry  = regexp.MustCompile(`^\S+ +([A-Z]+) (?:\S+: )*?(\w+::\S+): (?:\S+: )?(.*)`)
 	textFields = regexp.MustCompile(`^(.*?) fn_id=(.*?) url=(.*?) error=(.*)`)
 )
 
-// parseEntry reads a line without colours, in either format. Other text gives the zero value.
+// parseEntry parses a log line in JSON or text format, from which color codes have been removed. For any other text it
+// returns the zero value.
 func parseEntry(text string) (e entry) {
 	if strings.HasPrefix(text, "{") && json.Unmarshal([]byte(text), &e) == nil {
 		return e
@@ -122,12 +125,13 @@ func parseEntry(text string) (e entry) {
 	return e
 }
 
-// failure describes a warning of the loader, or returns "" if modules work in spite of it.
+// failure returns the message for users about a warning of the module loader, or "" if modules work despite the
+// warning.
 func (e entry) failure() string {
 	f := e.Fields
 	switch {
 	case f.Message == "Failed to load WASM module":
-		// Most causes repeat the URL.
+		// Most causes repeat the module's URL. Remove it, because the message already names it.
 		cause := strings.NewReplacer("failed to fetch WASM module from "+f.URL, "the data grid can't connect to it",
 			" fetching WASM module from "+f.URL, "", " from "+f.URL, "").Replace(f.Error)
 		text := "module " + shorten(oneLine(f.URL)) + " did not load: " + shorten(oneLine(cause))
@@ -141,7 +145,7 @@ func (e entry) failure() string {
 	return ""
 }
 
-// logFilter returns the filter of a data grid's log.
+// logFilter returns the log level filter of a data grid's container, from RUST_LOG or else ODGM_LOG.
 func logFilter(c *container) string {
 	general, _ := c.variable("RUST_LOG")
 	own, set := c.variable("ODGM_LOG")

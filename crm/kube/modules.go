@@ -18,33 +18,36 @@ import (
 // A data grid downloads and compiles its modules for each shard, and then opens that shard, whether
 // they loaded or not. No call reveals a failure; only the log does.
 
-// ModuleQuestion asks about one process of a unit's data grid.
-type ModuleQuestion struct {
+// ModuleCheck tells VerifyModules which process of a unit's data grid to check.
+type ModuleCheck struct {
 	// Unit is the unit's id, and Process is a Grid.Process.
 	Unit, Process string
-	// Bindings are the names of the class's methods. If there are none, every route counts as one.
+	// Bindings are the names of the class's methods. If it is empty, every route of the data grid counts as a method.
 	Bindings []string
-	// Retried means that the caller replaces a pod that failed. IfSpare means that it does so only while
-	// the pod holds no object alone.
-	Retried, IfSpare bool
+	// ReplacesFailedPod means that the caller replaces a pod whose modules failed to load. OnlyIfNoDataLoss means that
+	// it does so only if the pod holds no object that exists nowhere else. Both only affect the advice in the report's
+	// message.
+	ReplacesFailedPod, OnlyIfNoDataLoss bool
 }
 
-// ModuleReport is a verdict without its history: State, Message, DeadMethods and Shards.
+// ModuleReport is the result of one VerifyModules call. Of the embedded fields, only State, Message, DeadMethods and
+// Shards are set.
 type ModuleReport struct {
 	model.UnitModules
-	// Failure is why a request failed, if that is all that keeps State at compiling.
+	// Failure is the error of a failed request, if State is compiling only because the check could not be completed.
 	Failure string
 }
 
-// VerifyModules checks whether a process has loaded its modules. ErrNotYet means that it does not answer.
-func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r ModuleReport, _ error) {
+// VerifyModules checks whether a data grid's process has loaded its WebAssembly modules. ErrNotYet means that the
+// process does not answer.
+func (n *Namespace) VerifyModules(ctx context.Context, q ModuleCheck) (r ModuleReport, _ error) {
 	p, err := n.gridProcess(ctx, q.Unit, q.Process)
 	if err != nil {
 		return r, err
 	}
 	held, named := heldShards(p.Spec.grid())
 	if !named {
-		return ModuleReport{UnitModules: Unverified("the data grid's variables name no shards")}, nil
+		return ModuleReport{UnitModules: UnverifiedModules("the data grid's variables name no shards")}, nil
 	}
 	loading := n.waits.lasted("modules " + q.Process)
 	open, err := n.openShards(ctx, q.Unit, held)
@@ -73,9 +76,9 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 	byHand := fmt.Sprintf("correct the cause, save the objects with oprc-pm objects export, run kubectl -n %s delete pod %s, and import them", n.name, p.Metadata.Name)
 	remedy := byHand
 	switch {
-	case q.Retried && q.IfSpare:
+	case q.ReplacesFailedPod && q.OnlyIfNoDataLoss:
 		remedy = "the data grid restarts until it loads, unless it holds objects that no other one has; then " + byHand
-	case q.Retried:
+	case q.ReplacesFailedPod:
 		remedy = "the data grid restarts until it loads"
 	case p.Spec.claim() != "":
 		remedy = "correct the cause, then run oprc-pm rollout restart"
@@ -84,8 +87,9 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 	return r, nil
 }
 
-// loadingText says since when a data grid loads which modules, once that has taken a minute. The log
-// can't tell a silent server from a slow machine. The time doubles, so that the text rarely changes.
+// loadingText returns the end of a message that says for how long a data grid has been loading which modules, or "" in
+// the first minute. The log does not show whether a server is unresponsive or the machine is slow. The minutes are
+// rounded down to a power of two, so that the text rarely changes.
 func loadingText(p *pod, loading time.Duration) string {
 	minutes := uint64(loading / time.Minute)
 	if minutes == 0 {
@@ -104,24 +108,24 @@ func loadingText(p *pod, loading time.Duration) string {
 	return fmt.Sprintf(" after more than %s, from %s", model.Counted(1<<(bits.Len64(minutes)-1), "minute"), model.NameList(slices.Sorted(maps.Keys(urls))))
 }
 
-// Unverified returns the verdict on modules that can't be checked.
-func Unverified(why string) model.UnitModules {
+// UnverifiedModules returns the status for modules that can't be checked, with why as the explanation.
+func UnverifiedModules(why string) model.UnitModules {
 	return model.UnitModules{State: model.ModulesUnverified, Message: "its modules are not verified: " + shorten(why)}
 }
 
-// undecided returns the verdict after a failed request. It is no error of the call, because a
-// cluster must not count as failing while one of its data grids is busy.
+// undecided returns the report for a check in which a request failed. VerifyModules does not return the error itself,
+// because a cluster must not count as failing just because one of its data grids is busy.
 func undecided(err error) (r ModuleReport) {
 	if errors.Is(err, ErrForbidden) || errors.Is(err, ErrInvalid) {
-		return ModuleReport{UnitModules: Unverified(err.Error())}
+		return ModuleReport{UnitModules: UnverifiedModules(err.Error())}
 	}
 	r.State, r.Failure = model.ModulesCompiling, shorten(err.Error())
 	r.Message = "its modules can't be checked yet: " + r.Failure
 	return r
 }
 
-// ReplaceGrid deletes the pod of a process of a unit's data grid, so that the next pod loads the
-// modules again. The caller must know that no objects are lost.
+// ReplaceGrid deletes the pod that runs the given process of a unit's data grid, so that the next pod loads the modules
+// again. The caller must make sure that this loses no objects.
 func (n *Namespace) ReplaceGrid(ctx context.Context, id, process string) error {
 	p, err := n.gridProcess(ctx, id, process)
 	if err != nil {
@@ -138,7 +142,7 @@ func (n *Namespace) ReplaceGrid(ctx context.Context, id, process string) error {
 	return nil
 }
 
-// gridProcess returns the pod of a process of a data grid, or ErrNotYet if that has ended.
+// gridProcess returns the pod that runs the given process of a data grid, or ErrNotYet if the process has ended.
 func (n *Namespace) gridProcess(ctx context.Context, id, process string) (*pod, error) {
 	grids, err := n.gridPods(ctx, baseName(runtimeName(id)))
 	if err != nil {
@@ -169,8 +173,8 @@ func (s *podSpec) grid() *container {
 	return &container{}
 }
 
-// heldShards returns the shards that a data grid opens. With several clusters it may hold only some
-// partitions. named is false if its variables can't be read.
+// heldShards returns the shards that a data grid's container opens. In a deployment with several clusters, it may hold
+// only some partitions. named is false if the container's environment variables can't be parsed.
 func heldShards(c *container) (held []Shard, named bool) {
 	var collections []struct {
 		Name        string                  `json:"name"`

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The maximum length of a DNS label.
+// maxName is the maximum length of a DNS label.
 const maxName = 63
 
 // runtimeName returns the name of the ClassRuntime that the CRM creates for a unit's id.
@@ -44,5 +44,6 @@ func functionName(base string, i, total int) string {
 
 func gridName(base string) string { return base + "-odgm" }
 
-// boundedName cuts a name that will be stored. Only a cluster that lies has a longer one.
+// boundedName truncates a name from a cluster before we store it. The limit is the maximum in Kubernetes, so only a
+// malicious cluster sends a longer name.
 func boundedName(name string) string { return strings.ToValidUTF8(name[:min(len(name), 253)], "") }

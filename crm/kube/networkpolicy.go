@@ -2,12 +2,13 @@ package kube
 
 import "fmt"
 
-// A CRM takes calls without credentials, and runs any image that they name. The NetworkPolicies of this file admit only
-// the control plane to its pods. Nothing of the platform calls a CRM: it dials Kubernetes and its Zenoh router itself, it
-// serves no metrics, and no policy stops the probes of the kubelet. They name no port, because the platform's chart lets
-// users choose that.
+// A CRM accepts calls without credentials, and runs any image that a call names. So the NetworkPolicies of this file
+// admit only the control plane to the CRM's pods. No other ingress is needed: the CRM itself connects to Kubernetes and
+// to its Zenoh router, it serves no metrics, and policies don't block the kubelet's probes. The policies name no port,
+// because the platform's chart lets users choose the port.
 
-// crmPolicy has the metadata of a policy, and the peers that it admits.
+// crmPolicy is the format string of the NetworkPolicy. Its arguments are the policy's metadata, and the peers that it
+// admits.
 const crmPolicy = `# The CRM (port 8088) runs any image for any caller, so this admits only the control plane to it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -24,15 +25,16 @@ func agentLabels(cluster string) string {
 	return fmt.Sprintf("{%s: %s, app.kubernetes.io/instance: %s}", nameLabel, agentApp, AgentName(cluster))
 }
 
-// agentPeer selects the agent of a cluster, in the namespace of the policy.
+// agentPeer returns the NetworkPolicy peer that selects a cluster's agent in the policy's own namespace.
 func agentPeer(cluster string) string {
 	return "{podSelector: {matchLabels: " + agentLabels(cluster) + "}}"
 }
 
-// NodesPolicyYAML returns the NetworkPolicy for a cluster whose CRM the nodes call from the same Kubernetes. home is the
-// namespace of the nodes. If that is "", their label counts in any namespace, because a wrong guess would cut them off.
-// The policy admits the cluster's agent too, so that it does not stand in the way of a later join.
-func NodesPolicyYAML(cluster, namespace, home string) string {
+// CRMNetworkPolicyYAML returns the NetworkPolicy that protects a CRM which runs in the same Kubernetes as the control
+// plane's nodes. home is the namespace of the nodes. If it is "", pods with the nodes' label are admitted from any
+// namespace, because a wrong guess would cut the nodes off. The policy also admits the cluster's agent, so that the
+// cluster can join through an agent later.
+func CRMNetworkPolicyYAML(cluster, namespace, home string) string {
 	homes := "{}"
 	if home != "" {
 		homes = fmt.Sprintf("{matchLabels: {kubernetes.io/metadata.name: %q}}", home)

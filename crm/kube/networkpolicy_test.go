@@ -47,8 +47,8 @@ func TestPoliciesAdmitOnlyTheControlPlane(t *testing.T) {
 	ofSite := documents[slices.IndexFunc(documents, func(d string) bool { return strings.Contains(d, "kind: NetworkPolicy") })]
 	for document, admitted := range map[string][]string{
 		ofSite: {"oaas/agent"},
-		NodesPolicyYAML("edge", "oaas", "control"): {"oaas/agent", "control/node"},
-		NodesPolicyYAML("edge", "oaas", ""):        {"oaas/agent", "control/node", "other/node"},
+		CRMNetworkPolicyYAML("edge", "oaas", "control"): {"oaas/agent", "control/node"},
+		CRMNetworkPolicyYAML("edge", "oaas", ""):        {"oaas/agent", "control/node", "other/node"},
 	} {
 		var policy networkingv1.NetworkPolicy
 		if err := utilyaml.UnmarshalStrict([]byte(document), &policy); err != nil || policy.Namespace != "oaas" || len(policy.Spec.Ingress) != 1 ||

@@ -11,26 +11,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Note is attached to the data grid of a unit. It lets a control plane recognize the unit without a
-// record of it, for example after the control plane was rebuilt from documents.
+// Note describes a unit, and is stored as an annotation on the Deployment of the unit's data grid. It lets a control
+// plane recognize the unit without a record of it, for example after the control plane was rebuilt from documents.
 type Note struct {
 	// Unit is the unit's id, and Deployment is the key of its deployment.
 	Unit       string `json:"unit"`
 	Deployment string `json:"deployment"`
-	// Grid is a digest of the settings that the data grid was created with. Stateful: it holds
-	// objects. Copies: it replicates them to the data grids of the deployment's other units.
-	Grid     string `json:"grid"`
-	Stateful bool   `json:"stateful,omitempty"`
-	Copies   bool   `json:"copies,omitempty"`
+	// GridDigest is a hash of the settings that the data grid was created with. Stateful means that the data grid holds
+	// objects. Replicates means that it copies them to the data grids of the deployment's other units.
+	GridDigest string `json:"grid"`
+	Stateful   bool   `json:"stateful,omitempty"`
+	Replicates bool   `json:"copies,omitempty"`
 	// Nodes are the data grid's node ids. ShardType is the shard type used if the deployment sets
 	// none. Neither can be derived from the documents.
 	Nodes     []uint64 `json:"nodes,omitempty"`
 	ShardType string   `json:"shard_type,omitempty"`
-	// Defaults are those of the deployment, so that a control plane that finds the unit plans it the same way.
+	// Defaults records which default settings the deployment has, so that a control plane that finds the unit plans it
+	// the same way.
 	Defaults model.DeploymentDefaults `json:"defaults,omitzero"`
 	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *model.UnitVolume `json:"volume,omitempty"`
-	// Owner is set with Volume.
+	// Owner identifies the deployment that owns the volume's claim. It is set only if Volume is set.
 	Owner ClaimOwner `json:"owner,omitzero"`
 }
 
@@ -45,15 +46,15 @@ const (
 	// noteManager is a separate field manager for the note, because an apply removes the fields
 	// that its manager omits.
 	noteManager = "oprc-pm-note"
-	// noteAnnotation is on the Deployment of a data grid.
+	// noteAnnotation holds the Note as JSON, on the Deployment of a data grid.
 	noteAnnotation = "oprc-pm/unit"
-	// maxNoteBytes is the limit of Kubernetes for annotations. A site may lie, and notes are stored.
+	// maxNoteBytes is the limit of Kubernetes for annotations. We enforce it ourselves, because we store notes, and a
+	// site is not trusted.
 	maxNoteBytes = 256 << 10
 )
 
-// Write attaches a note to the data grid of its unit. It returns ErrNotYet if there is no data
-// grid.
-func (n *Namespace) Write(ctx context.Context, s *State, note Note) error {
+// WriteNote stores a Note on the Deployment of a unit's data grid. It returns ErrNotYet if there is no data grid.
+func (n *Namespace) WriteNote(ctx context.Context, s *State, note Note) error {
 	u := s.seen
 	if u == nil {
 		return errBeingDeleted

@@ -25,10 +25,10 @@ type Shard struct {
 // Objects maps object ids to versions. A version counts the object's changes.
 type Objects map[string]uint64
 
-// The calls that data grids answer about themselves, with their protobuf field numbers. One returns
-// a list (1) of all shards, each with collection (1), partition (2), id (3) and number of objects
-// (4). The other takes a collection (1), partition (2), id prefix (3), limit (4) and cursor (5),
-// and returns objects with id (1), version (2), number of entries (3) and next cursor (4).
+// These are the gRPC methods that describe a data grid's contents. The numbers are protobuf field numbers. Stats
+// returns a list (1) of all shards, each with collection (1), partition (2), id (3) and number of objects (4).
+// ListObjects takes a collection (1), partition (2), id prefix (3), limit (4) and cursor (5), and returns objects with
+// id (1), version (2), number of entries (3) and next cursor (4).
 const (
 	statsMethod = "/oprc.DataService/Stats"
 	listMethod  = "/oprc.DataService/ListObjects"
@@ -38,11 +38,12 @@ const (
 
 // DataGrid queries the contents of a unit's data grid over one connection.
 type DataGrid struct {
-	// link is nil when there is no data grid, or if the dial failed with undialed.
+	// link is nil if there is no data grid, or if the dial failed. In the second case, undialed is the error.
 	link     *link
 	undialed error
-	// patience is how long the data grid may take to say whether a shard is open. A slow dial means a slow network.
-	patience time.Duration
+	// probeTimeout is how long the data grid may take to say whether a shard is open. It includes the duration of the
+	// dial, because a slow dial means a slow network.
+	probeTimeout time.Duration
 }
 
 // DataGrid finds the data grid of a unit. The caller must close the result. If the unit has no
@@ -68,12 +69,13 @@ func (n *Namespace) dataGridAmong(ctx context.Context, grids []pod) (*DataGrid, 
 		}
 		began := time.Now()
 		g.link, g.undialed = n.dialLink(ctx, model.RunningGrid{Pod: name, Port: grids[i].Spec.gridPort()})
-		g.patience = patienceForCount + time.Since(began)
+		g.probeTimeout = shardProbeTimeout + time.Since(began)
 	}
 	return g, nil
 }
 
-// refused returns why the port-forward failed, which gRPC would reduce to text. It returns nil if it did not.
+// refused returns the error of the port-forward, or nil if the port-forward has not failed. gRPC's own error would keep
+// only the text of that error.
 func (g *DataGrid) refused() error {
 	if g.link == nil {
 		return g.undialed
@@ -102,7 +104,8 @@ func (g *DataGrid) Shards(ctx context.Context) (map[Shard]uint64, error) {
 	return readStats(answer)
 }
 
-// Objects returns the objects of a shard whose ids begin with prefix: the first most, or all if that is 0.
+// Objects returns the objects of a shard whose ids begin with prefix. The parameter most limits their number; 0 means
+// no limit.
 func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string, most int) (Objects, error) {
 	objects := Objects{}
 	if g.link == nil {

@@ -103,7 +103,7 @@ func TestExecPluginsThatGiveNothing(t *testing.T) {
 				patience = time.Minute
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
-			_, err := n.MissingRights(ctx)
+			_, err := n.MissingPermissions(ctx)
 			if cancel(); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}

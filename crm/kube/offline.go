@@ -11,16 +11,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// After a power cut, the kubelet starts the containers of the pods that it has. So the pods, and not their
-// Deployments, tell what a site needs from its uplink.
+// After a power cut, the kubelet restarts the pods that it already has. So we examine the pods, and not their
+// Deployments, to find out whether a site would need its uplink to start.
 
 const (
-	// maxObstacles limits those of one unit, and those outside the units, because they are stored.
+	// maxObstacles limits how many obstacles to an offline start are reported for each unit, and for the rest of the
+	// site, because they are stored.
 	maxObstacles = 10
 	releaseLabel = "app.kubernetes.io/instance"
 )
 
-// pulledImages returns the containers that ask their registry at each start, or whose image the machine has lost.
+// pulledImages returns an obstacle for each container that pulls its image at every start, or whose image is no longer
+// on the machine.
 func pulledImages(all []pod) (found []model.OfflineObstacle) {
 	for i := range all {
 		p := &all[i]
@@ -53,7 +55,8 @@ func obstacleIn(p *pod, c *container, reason, needs string) model.OfflineObstacl
 	return model.OfflineObstacle{Reason: reason, Workload: shorten(workload), Container: shorten(c.Name), Needs: shorten(needs)}
 }
 
-// agentObstacles returns the obstacles in the agent's pods. An agent outside a pod has none.
+// agentObstacles returns what would keep the agent's pods from working offline: an image that is pulled at each start,
+// or a module cache without a volume. An agent that runs outside a pod has no obstacles.
 func agentObstacles(agents []pod) []model.OfflineObstacle {
 	found := pulledImages(agents)
 	for i := range agents {
@@ -64,8 +67,8 @@ func agentObstacles(agents []pod) []model.OfflineObstacle {
 	return found
 }
 
-// missingModules returns the modules that a unit's data grid would not get from the agent. The question also makes
-// the agent fetch a module that is missing or damaged.
+// missingModules returns the modules that a unit's data grid would not get from the agent's cache. As a side effect,
+// the request for each module makes the agent fetch it if it is missing or damaged.
 func (n *Namespace) missingModules(ctx context.Context, own []pod) (found []model.OfflineObstacle, _ error) {
 	for i := range own {
 		p := &own[i]
@@ -77,7 +80,7 @@ func (n *Namespace) missingModules(ctx context.Context, own []pod) (found []mode
 			}
 			var module tunnel.Module
 			asking, cancel := context.WithTimeout(ctx, callTimeout)
-			err := n.site().Ask(asking, http.MethodPut, tunnel.ModulesPath+id[1], nil, &module)
+			err := n.site().DoJSON(asking, http.MethodPut, tunnel.ModulesPath+id[1], nil, &module)
 			cancel()
 			if err != nil {
 				return nil, err
@@ -108,7 +111,7 @@ func (p *pod) moduleURLs() (urls []string) {
 	return slices.Compact(urls)
 }
 
-// limited sorts obstacles, drops those that replicas repeat, and keeps the first.
+// limited sorts obstacles, removes the duplicates that replicas cause, and keeps at most maxObstacles.
 func limited(all []model.OfflineObstacle) []model.OfflineObstacle {
 	slices.SortFunc(all, func(a, b model.OfflineObstacle) int {
 		return cmp.Or(cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.Container, b.Container), cmp.Compare(a.Needs, b.Needs))

@@ -26,13 +26,14 @@ type Config struct {
 	// Kubeconfig is a file name. If it is empty, this program must run in the cluster and uses its
 	// pod's service account.
 	Kubeconfig string
-	// Context of the kubeconfig; empty for its current one.
+	// Context is the kubeconfig context to use. If it is empty, the file's current context is used.
 	Context string
-	// Namespace of the CRM; empty for the one of the context or of the pod.
+	// Namespace is the CRM's namespace. If it is empty, the namespace of the context or of this program's pod is used.
 	Namespace string
 	// Dial opens the connections to the API server. If it is nil, they use the machine's network.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// NoProxy ignores the environment's proxy. At a site, that is the way to the control plane.
+	// NoProxy ignores the proxy that the environment variables name. At a site, that proxy is meant for reaching the
+	// control plane, not the local API server.
 	NoProxy bool
 	// Site, if not nil, is the agent through which the API server is reached. Only Namespace applies then.
 	Site *tunnel.Site
@@ -40,22 +41,22 @@ type Config struct {
 	GuardImage func() string
 }
 
-// Namespace is the namespace of one CRM. It is safe for concurrent use.
+// Namespace is a client for the Kubernetes namespace of one CRM. It is safe for concurrent use.
 type Namespace struct {
 	name   string
 	client dynamic.Interface
-	// requests is what client sends its requests with. Reads use it directly.
+	// requests is the REST client underneath client. Reads use it directly.
 	requests rest.Interface
-	// raw is for responses that are not objects. Its requests have no timeout except their
-	// contexts.
+	// raw is the REST client for responses that are not Kubernetes objects, such as logs. Its requests have no timeout
+	// except their contexts.
 	raw   rest.Interface
 	close func()
-	// config is for connections to pods, which are not requests.
+	// config is used to open port-forwards, which don't go through the REST clients.
 	config *rest.Config
 	links  links
 	// guardImage is Config.GuardImage.
 	guardImage func() string
-	// hasDisks is the success of checkRelease.
+	// hasDisks caches the result that checkRelease has succeeded, which means that the platform can write to disk.
 	hasDisks    recent[struct{}]
 	isOpenShift recent[bool]
 	waits       waits
@@ -65,7 +66,8 @@ const (
 	// callTimeout limits one request, so that a hanging server cannot block a caller whose context
 	// has no deadline.
 	callTimeout = 15 * time.Second
-	// Checking a unit takes three requests, and one namespace may have hundreds of units.
+	// These are the client-side rate limits. Checking a unit takes three requests, and one namespace may have hundreds
+	// of units.
 	requestsPerSecond, requestBurst = 50, 100
 
 	podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
@@ -78,8 +80,8 @@ var ErrNoCredentials = errors.New("this program does not run in Kubernetes: a ku
 // reloaded when they are renewed.
 func Open(cfg Config) (*Namespace, error) { return open(cfg, callTimeout) }
 
-// Connect returns a client for all kinds and namespaces, and the namespace of the credentials. Its
-// requests have no timeout except their contexts, because watches are long-lived.
+// Connect returns a dynamic client for all kinds and namespaces, the namespace of the credentials, and a function that
+// closes the client. Its requests have no timeout except their contexts, because watches are long-lived.
 func Connect(cfg Config) (calls dynamic.Interface, namespace string, done func(), err error) {
 	n, err := open(cfg, 0)
 	if err != nil {
@@ -99,11 +101,11 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		config.Proxy = http.ProxyURL(nil)
 	}
 	config.QPS, config.Burst = requestsPerSecond, requestBurst
-	// The library would print them on standard error.
+	// Discard the API server's warnings, which client-go would print on standard error.
 	config.WarningHandlerWithContext = rest.NoWarnings{}
 	if config.Proxy == nil && strings.HasPrefix(config.Host, "http://") {
-		// Naming the proxy gives the cluster connections of its own. Without TLS all clusters would
-		// share the default transport, which keeps too few open.
+		// Setting Proxy makes client-go create a separate transport for this cluster. Otherwise all clusters without
+		// TLS would share the default transport, which keeps too few connections open.
 		config.Proxy = http.ProxyFromEnvironment
 		config.Wrap(closeIdleSoon)
 	}
@@ -131,7 +133,8 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	}, nil
 }
 
-// closeIdleSoon is for HTTP/1.1, where each concurrent request leaves a connection behind.
+// closeIdleSoon shortens a transport's idle timeout. With HTTP/1.1, each concurrent request leaves an idle connection
+// behind.
 func closeIdleSoon(through http.RoundTripper) http.RoundTripper {
 	if t, is := through.(*http.Transport); is {
 		t.IdleConnTimeout = 5 * time.Second
@@ -139,7 +142,7 @@ func closeIdleSoon(through http.RoundTripper) http.RoundTripper {
 	return through
 }
 
-// proxyOf returns the proxy that the library would use.
+// proxyOf returns the proxy function that client-go would use for config.
 func proxyOf(config *rest.Config) func(*http.Request) (*url.URL, error) {
 	if config.Proxy != nil {
 		return config.Proxy
@@ -168,10 +171,10 @@ func access(cfg Config) (*rest.Config, string, error) {
 	case errors.As(err, &unreadable):
 		return nil, "", fmt.Errorf("read the kubeconfig: %w", unreadable)
 	case err != nil:
-		// The library's error would quote the file, including its keys and tokens.
+		// Don't wrap client-go's error: it would quote the file, including its keys and tokens.
 		return nil, "", fmt.Errorf("%s is not a valid kubeconfig: kubectl --kubeconfig %s config view shows why", cfg.Kubeconfig, shell.Quote(cfg.Kubeconfig))
 	}
-	// If the file is empty, the library's deferred loader would fall back to the pod's account, and
+	// Don't use client-go's deferred loader. If the file is empty, it would fall back to the pod's service account, and
 	// so to a different cluster.
 	overrides := &clientcmd.ConfigOverrides{}
 	overrides.Context.Namespace = cfg.Namespace

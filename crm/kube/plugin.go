@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 )
 
-// The library runs a kubeconfig's exec plugin in the middle of a request, without its context. A plugin
-// that waits for a person would block every caller for ever.
+// client-go runs a kubeconfig's exec plugin in the middle of a request, and ignores the request's context. A plugin
+// that waits for a person would block every caller forever. This file adds the missing timeout.
 
-// pluginError means that a request never left, because the exec plugin gave no credentials.
+// pluginError means that a request was never sent, because the kubeconfig's exec plugin gave no credentials.
 type pluginError struct {
 	name string
 	// cause is nil if the plugin still runs.
@@ -32,10 +32,12 @@ type roundTripper func(*http.Request) (*http.Response, error)
 // RoundTrip implements http.RoundTripper.
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// passedKey is the key of a context's *atomic.Bool that says whether the request has passed the plugin.
+// passedKey is the context key of an *atomic.Bool that is set once the exec plugin has supplied the request's
+// credentials.
 type passedKey struct{}
 
-// notePassing wraps the transport that the library calls once the plugin has answered.
+// notePassing wraps the transport that client-go calls once the exec plugin has answered, and sets the request's flag
+// under passedKey.
 func notePassing(next http.RoundTripper) http.RoundTripper {
 	return wrapped{next, func(r *http.Request) (*http.Response, error) {
 		if passed, is := r.Context().Value(passedKey{}).(*atomic.Bool); is {
@@ -45,17 +47,18 @@ func notePassing(next http.RoundTripper) http.RoundTripper {
 	}}
 }
 
-// wrapped is a transport around another one, which the library can find to close its connections.
+// wrapped is a transport around another one. It exposes the inner transport, so that client-go can close its idle
+// connections.
 type wrapped struct {
 	next http.RoundTripper
 	roundTripper
 }
 
-// WrappedRoundTripper implements net.RoundTripperWrapper of the library.
+// WrappedRoundTripper implements RoundTripperWrapper of k8s.io/apimachinery/pkg/util/net.
 func (w wrapped) WrappedRoundTripper() http.RoundTripper { return w.next }
 
-// boundPlugin wraps the whole transport, so that each request ends with its context. While the plugin holds
-// a request that was given up, further ones fail at once, and do not queue up behind it.
+// boundPlugin wraps the whole transport, so that each request ends with its context even if the exec plugin hangs.
+// While the plugin still blocks an abandoned request, further requests fail at once instead of queuing behind it.
 func boundPlugin(name string, next http.RoundTripper) http.RoundTripper {
 	var held atomic.Int32
 	return wrapped{next, func(r *http.Request) (*http.Response, error) {
@@ -83,8 +86,8 @@ func boundPlugin(name string, next http.RoundTripper) http.RoundTripper {
 	}}
 }
 
-// untilDone runs a call that may ignore ctx, and returns when either has ended. discard gets a result that
-// comes too late.
+// untilDone runs a call that may ignore ctx, and returns when the call returns or ctx ends. If the call succeeds after
+// ctx has ended, its result is passed to discard.
 func untilDone[T any](ctx context.Context, call func() (T, error), discard func(T)) (none T, _ error) {
 	type result struct {
 		value T

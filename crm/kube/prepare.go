@@ -22,13 +22,13 @@ const (
 	placeholder, placeholderTag = "oprc-pm/awaits-crm", ":1"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
-	// patienceForFunctions is how long a data grid waits for functions that do not start. The wait
+	// functionStartTimeout is how long a data grid waits for functions that do not start. The wait
 	// is limited because clients cannot store objects without the data grid.
-	patienceForFunctions = time.Minute
+	functionStartTimeout = time.Minute
 )
 
-// Prepare is called before a unit is first deployed. It creates an empty, paused Deployment for the
-// data grid, which the CRM then fills in. So the data grid starts only when Begin is called.
+// PrepareGrid is called before a unit is first deployed. It creates an empty, paused Deployment for the
+// data grid, which the CRM then fills in. So the data grid starts only when StartGrid is called.
 // Otherwise it would
 //
 //   - start twice, because the CRM rewrites a new Deployment a moment later;
@@ -36,9 +36,9 @@ const (
 //   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
 // The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
-// claim is the live claim, or "" for objects in memory. settings matter only for their limits, and functions only if
-// their modules are cached.
-func (n *Namespace) Prepare(ctx context.Context, id, class, claim string, settings *model.UnitODGM, functions ...model.FunctionDeploymentSpec) error {
+// claim is the claim to mount, or "" for objects in memory. Of settings, only the limits are used.
+// Of functions, only the modules in an agent's cache are used.
+func (n *Namespace) PrepareGrid(ctx context.Context, id, class, claim string, settings *model.UnitODGM, functions ...model.FunctionDeploymentSpec) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
 		return err // leave an existing Deployment unchanged
@@ -75,7 +75,8 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, s
 	if err := n.limitGrid(ctx, gridName(base), settings); err != nil {
 		return err
 	}
-	// manager would lose these fields with its next apply to the Deployment.
+	// Apply these fields again under a second field manager. The main manager omits them in its next apply, which would
+	// otherwise remove them.
 	owner := softManager
 	pod = map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}
 	spec = map[string]any{"template": map[string]any{"spec": pod}}
@@ -87,7 +88,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, s
 	return n.make(ctx, owner, gridName(base), true, map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }
 
-// make applies to a Deployment, and creates it if it does not exist.
+// make sends a server-side apply for a Deployment, which creates the Deployment if it does not exist.
 func (n *Namespace) make(ctx context.Context, manager, name string, force bool, object map[string]any) error {
 	_, err := n.sendApply(ctx, manager, name, force, object)
 	if apierrors.IsForbidden(err) && deniesVerb(err.Error(), "patch") {
@@ -96,9 +97,9 @@ func (n *Namespace) make(ctx context.Context, manager, name string, force bool, 
 	return n.failed("create", deployments, err)
 }
 
-// Begin starts the data grid of a prepared unit once its functions are ready. Until then it returns
-// ErrNotYet. v is nil for objects in memory.
-func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume, defaults model.DeploymentDefaults) error {
+// StartGrid starts the data grid that PrepareGrid has created, once the unit's functions are ready. Until then it
+// returns ErrNotYet. v is nil for objects in memory.
+func (n *Namespace) StartGrid(ctx context.Context, s *State, v *model.UnitVolume, defaults model.DeploymentDefaults) error {
 	u := s.seen
 	if u == nil {
 		return errBeingDeleted
@@ -113,7 +114,7 @@ func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume, de
 		if module(f) != "" || d == nil && u.service(i) != nil {
 			continue
 		}
-		if err := n.soften(ctx, d, port(f)); err != nil {
+		if err := n.addProbeAndPreStop(ctx, d, port(f)); err != nil {
 			return err
 		}
 		ready = ready && d != nil && d.settled() && d.Status.AvailableReplicas >= min(1, d.Spec.Replicas)
@@ -122,8 +123,8 @@ func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume, de
 	if err != nil {
 		return err
 	}
-	// While another unit serves from the volume, there is no hurry.
-	if !ready && (len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < patienceForFunctions) {
+	// Stop waiting for the functions after functionStartTimeout, unless another unit still serves from the same volume.
+	if !ready && (len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < functionStartTimeout) {
 		return notYet("the unit's data grid begins when its functions are ready")
 	}
 	if len(rivals) > 0 {
@@ -132,7 +133,7 @@ func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume, de
 			return err
 		}
 	}
-	// Only now has the CRM written the variables that the guard needs.
+	// The guard is added only now, because it needs environment variables that the CRM has written.
 	if err := n.addGuard(ctx, grid, v, defaults); err != nil {
 		return err
 	}
@@ -146,7 +147,7 @@ func (d *deployment) unwritten() bool {
 	return hasPlaceholder || d.pausedForSecrets() && d.Metadata.Labels[ownerLabel] == ""
 }
 
-// waits reports whether a data grid was prepared and has not started.
+// waits reports whether a data grid's Deployment was created by PrepareGrid, and has not been started yet.
 func (d *deployment) waits() bool {
 	return d.Metadata.Annotations[waitsAnnotation] != "" && d.mayWaitForEver()
 }

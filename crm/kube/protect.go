@@ -16,20 +16,20 @@ const (
 	// probeSeconds is the interval of a function's readiness probe. stopSeconds is how long a
 	// terminating function keeps running, because callers learn of the termination late.
 	probeSeconds, stopSeconds = 1, 5
-	// shortGrace is the grace period for an obsolete data grid, which would otherwise keep serving
-	// for 30 seconds.
+	// shortGrace is the termination grace period of a data grid, in seconds. With the default, an obsolete data grid
+	// would keep serving for 30 seconds.
 	shortGrace = 1
 )
 
-// Protect is called once a unit has started. From then on no change stops its data grid, and its
-// functions are replaced without failed invocations. The CRM often creates a new unit twice, so
-// Protect also stops what is left of the first data grid.
+// Protect is called once a unit has started. It pauses the data grid's Deployment, so that no later change stops the
+// data grid. It gives the functions readiness probes and preStop hooks, so that they are replaced without failed
+// invocations. The CRM often creates a new unit twice, so Protect also stops what is left of the first data grid.
 func (n *Namespace) Protect(ctx context.Context, s *State) error {
 	u := s.seen
 	if u == nil {
 		return errBeingDeleted
 	}
-	if err := n.hold(ctx, u); err != nil {
+	if err := n.pauseGrid(ctx, u); err != nil {
 		return err
 	}
 	if err := n.endSurplus(ctx, u); err != nil {
@@ -40,20 +40,20 @@ func (n *Namespace) Protect(ctx context.Context, s *State) error {
 		if d == nil || len(d.Spec.Template.Spec.function().Ports) == 0 {
 			continue
 		}
-		if err := n.soften(ctx, d, d.Spec.Template.Spec.function().Ports[0].ContainerPort); err != nil {
+		if err := n.addProbeAndPreStop(ctx, d, d.Spec.Template.Spec.function().Ports[0].ContainerPort); err != nil {
 			return err
 		}
 	}
-	// A function that got its probe just now gets new pods, which only the next look can judge.
+	// A function that got its probe just now gets new pods. So the unit counts as protected only if the probes were
+	// already there; otherwise the next ObserveUnit decides.
 	s.Protected = s.softened && u.grid() != nil && u.grid().Spec.Paused
 	return nil
 }
 
-// hold pauses the Deployment of a unit's data grid, so that its pod survives whatever the CRM
-// writes. The Deployment must not be paused before it has a pod, or it would never get one. Nor may
-// it be paused while one pod replaces another: Kubernetes would still stop the old pod, or keep
-// both.
-func (n *Namespace) hold(ctx context.Context, u *unit) error {
+// pauseGrid pauses the Deployment of a unit's data grid, so that its pod survives whatever the CRM writes. The
+// Deployment must not be paused before it has a pod, or it would never get one. Nor may it be paused while one pod
+// replaces another: Kubernetes would still stop the old pod, or keep both.
+func (n *Namespace) pauseGrid(ctx context.Context, u *unit) error {
 	grid := u.grid()
 	switch {
 	case !u.wantsGrid():
@@ -108,8 +108,8 @@ func (n *Namespace) gridPods(ctx context.Context, base string) ([]pod, error) {
 	return list[pod](ctx, n, pods, "app", gridName(base))
 }
 
-// endLingering shortens the grace period of pods that are already terminating. Any other pod would
-// be replaced by its ReplicaSet with an empty one.
+// endLingering shortens the grace period of pods that are already terminating. It deletes no other pod, because the
+// ReplicaSet would replace that pod with an empty data grid.
 func (n *Namespace) endLingering(ctx context.Context, pods []pod) error {
 	for i := range pods {
 		meta := pods[i].Metadata
@@ -131,10 +131,10 @@ func (n *Namespace) end(ctx context.Context, meta metadata) error {
 	return n.failed("delete", pods, err)
 }
 
-// soften adds two settings to a function's pods: a readiness probe, so that an old pod stays until
-// its successor listens, and a pause before they stop. It keeps settings that others have made. d
-// may be nil, because a function may have no Deployment.
-func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error {
+// addProbeAndPreStop adds two settings to a function's pods: a readiness probe, so that an old pod stays until its
+// successor listens, and a pause before they stop. It keeps settings that others have made. d may be nil, because a
+// function may have no Deployment.
+func (n *Namespace) addProbeAndPreStop(ctx context.Context, d *deployment, port int64) error {
 	if d == nil {
 		return nil
 	}
@@ -169,5 +169,5 @@ func refusesSleep(err error) bool {
 	return ok && blamesPreStop(refusal.Error())
 }
 
-// isOurs reports whether a probe looks like the one that soften sets.
+// isOurs reports whether a probe looks like the one that addProbeAndPreStop sets.
 func (p *probe) isOurs() bool { return p.TCPSocket != nil && p.PeriodSeconds == probeSeconds }

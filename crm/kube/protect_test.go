@@ -30,7 +30,7 @@ func TestProtect(t *testing.T) {
 	if got := s.written(); len(got) != 0 {
 		t.Errorf("what is so already was written again: %v", got)
 	}
-	state, err := n.Look(t.Context(), "u", nil)
+	state, err := n.ObserveUnit(t.Context(), "u", nil)
 	if err != nil || !state.Protected {
 		t.Errorf("state is %+v, %v, want a protected unit", state, err)
 	}
@@ -124,7 +124,7 @@ func TestProtectWithoutSleep(t *testing.T) {
 			return failure(code, "", message, "u")
 		}
 		err := n.ReadAndProtect(t.Context())
-		state, unseen := n.Look(t.Context(), "u", nil)
+		state, unseen := n.ObserveUnit(t.Context(), "u", nil)
 		if err != nil || unseen != nil || !state.Protected || !sent {
 			t.Errorf("%s: got %+v, %v, %v, want a protected unit", message, state, err, unseen)
 		}

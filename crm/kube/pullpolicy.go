@@ -10,12 +10,12 @@ import (
 
 const (
 	pullAlways = "Always"
-	// pullManager owns a policy that replaces such a default.
+	// pullManager is the field manager with which we replace such a defaulted imagePullPolicy.
 	pullManager = "oprc-pm-pull"
 )
 
-// pullOnlyIfAbsent replaces the default policy Always of a container. Call it only if the pods are about to be
-// replaced anyway. A policy that the CRM or a user has set stays.
+// pullOnlyIfAbsent changes a container's imagePullPolicy from the default Always to IfNotPresent. Call it only if the
+// pods are about to be replaced anyway. A policy that the CRM or a user has set stays.
 func (n *Namespace) pullOnlyIfAbsent(ctx context.Context, d *deployment, c *container) error {
 	if c.ImagePullPolicy != pullAlways {
 		return nil

@@ -9,28 +9,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxReason bounds a reason, in bytes.
+// maxReason is the maximum length in bytes of a text that shorten returns.
 const maxReason = 200
 
-// outOfMemory is the reason of a container that the kernel has ended for its memory.
+// outOfMemory is the termination reason of a container that the kernel killed because it ran out of memory.
 const outOfMemory = "OOMKilled"
 
 // Trouble says why a unit does not run.
 type Trouble struct {
-	// Reason is one of those in package model, and Message is one line.
+	// Reason is one of the Reason constants of package model. Message is one line for people.
 	Reason, Message string
-	// Part is the kind of the part that it concerns, if it concerns one. Function is the key of that part, if
-	// it is a function.
+	// Part says whether the problem is in a function or in the data grid; it is empty for the unit as a whole. Function
+	// is the key of the affected function, if any.
 	Part     model.ResourceKind
 	Function string
-	// Whole means that the message ends with a command, and so must not be shortened. Its length is bounded.
-	Whole bool
+	// NoTruncate means that the message ends with a command for the user, and so must not be shortened. Its length is
+	// bounded anyway.
+	NoTruncate bool
 }
 
 func troubled(reason, message string) Trouble { return Trouble{Reason: reason, Message: message} }
 
-// blame takes the trouble of a function, or of the data grid for "", unless t already has one. named means
-// that the message should name the part.
+// blame stores found in t, unless t already holds a problem. function is the key of the affected function, or "" for
+// the data grid. If named is true, the message is prefixed with that part's name.
 func (t *Trouble) blame(found Trouble, function string, named bool) {
 	if found.Message == "" || t.Message != "" {
 		return
@@ -43,7 +44,7 @@ func (t *Trouble) blame(found Trouble, function string, named bool) {
 	if named {
 		t.Message = cmp.Or(function, string(t.Part)) + ": " + t.Message
 	}
-	if !t.Whole {
+	if !t.NoTruncate {
 		t.Message = shorten(oneLine(t.Message))
 	}
 }
@@ -58,12 +59,12 @@ func secretTrouble(pods []pod, namespace string) Trouble {
 			}
 			for _, name := range names.Variables {
 				if missesSecret(c.State.Waiting.Message, name) {
-					return Trouble{Reason: model.ReasonSecretMissing, Whole: true, Message: model.SecretMissingMessage(name, namespace)}
+					return Trouble{Reason: model.ReasonSecretMissing, NoTruncate: true, Message: model.SecretMissingMessage(name, namespace)}
 				}
 			}
 			// Kubernetes skips a missing pull secret, and says so only in an event.
 			if len(names.Pull) > 0 && strings.Contains(c.State.Waiting.Reason, "Image") {
-				return Trouble{Reason: model.ReasonPullSecretSuspected, Whole: true, Message: model.PullSecretMessage(
+				return Trouble{Reason: model.ReasonPullSecretSuspected, NoTruncate: true, Message: model.PullSecretMessage(
 					shorten(c.trouble(p.image(c.Name)).Message), strings.Join(names.Pull, " or "), namespace, names.Pull[0])}
 			}
 		}

@@ -43,7 +43,7 @@ func TestReason(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			_, n := newAPIServer(t, test.unit)
-			state, err := n.Look(t.Context(), "u", sampleFunctions("x:1"))
+			state, err := n.ObserveUnit(t.Context(), "u", sampleFunctions("x:1"))
 			if err != nil || state.Message != test.want {
 				t.Errorf("reason is %q, %v, want %q", state.Message, err, test.want)
 			}

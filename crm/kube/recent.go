@@ -6,19 +6,20 @@ import (
 	"time"
 )
 
-// recentFor is how long a fact about a whole cluster is reused. The classes of one apply then share a request.
+// recentFor is how long a fact about a whole cluster is cached. So classes that a user applies together share one
+// request.
 const recentFor = 10 * time.Second
 
-// recent holds the last answer to a question about a whole cluster. The zero value is ready for use.
+// recent caches the result of a request about a whole cluster for recentFor. The zero value is ready for use.
 type recent[T any] struct {
 	once sync.Once
-	// asking has one slot, whose holder owns answer and at.
+	// asking is a lock in the form of a channel with one slot. It guards answer and at.
 	asking chan struct{}
 	answer T
 	at     time.Time
 }
 
-// get returns a recent answer, or else asks. A failure is not kept.
+// get returns the cached result if it is recent enough, and otherwise calls ask. Errors are not cached.
 func (r *recent[T]) get(ctx context.Context, ask func(context.Context) (T, error)) (answer T, err error) {
 	r.once.Do(func() { r.asking = make(chan struct{}, 1) })
 	select {

@@ -29,7 +29,7 @@ func (n *Namespace) of(r resource) dynamic.ResourceInterface {
 	return n.client.Resource(schema.GroupVersionResource(r)).Namespace(n.name)
 }
 
-// versioned is the part of an object, or of a list, that says which one it is.
+// versioned holds the kind, the resourceVersion and the labels of an object or a list.
 type versioned struct {
 	Kind     string `json:"kind"`
 	Metadata struct {
@@ -38,12 +38,12 @@ type versioned struct {
 	} `json:"metadata"`
 }
 
-// lenient reads what the library of Kubernetes reads, in a fraction of its time.
+// lenient makes the fast JSON decoder accept the same input as client-go's decoder, which is several times slower.
 var lenient = fastjson.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 var errNotKubernetes = errors.New("the answer is no object")
 
-// kinded is an object with its kind.
+// kinded decodes an object together with its field "kind".
 type kinded[T any] struct {
 	Kind   string `json:"kind"`
 	Object T      `json:",embed"`
@@ -58,12 +58,12 @@ func get[T any](ctx context.Context, n *Namespace, r resource, name string) (T, 
 	return found.Object, nil
 }
 
-// Kubernetes keeps up to 12,500 pods that have ended, as after evictions. They would not fit into an answer, so the
-// API server filters them with these field selectors.
+// Kubernetes keeps up to 12,500 terminated pods, for example after evictions. They would not fit into a response, so we
+// have the API server filter pods with these field selectors.
 const (
 	livePods  = "status.phase!=Failed,status.phase!=Succeeded"
 	endedPods = "status.phase!=Pending,status.phase!=Running,status.phase!=Unknown"
-	// podsPerPage limits a list that includes such pods.
+	// podsPerPage limits a list that may include terminated pods.
 	podsPerPage = 50
 )
 
@@ -72,7 +72,7 @@ func list[T any](ctx context.Context, n *Namespace, r resource, label, value str
 	return selected[T](ctx, n, r, label+"="+value)
 }
 
-// selected is list for any selector of labels, which may be empty.
+// selected is like list, but takes any label selector. An empty selector matches all objects.
 func selected[T any](ctx context.Context, n *Namespace, r resource, selector string) ([]T, error) {
 	request := n.reading(r)
 	if r == pods {
@@ -112,25 +112,27 @@ func (n *Namespace) about(request *rest.Request, r resource) *rest.Request {
 	if r.Group == "" {
 		root = "/api"
 	}
-	// The library copies each request that has no User-Agent.
+	// Set the User-Agent here, because client-go copies each request that has none.
 	request.SetHeader("Accept", runtime.ContentTypeJSON).SetHeader("User-Agent", n.config.UserAgent)
-	// It also builds the URL five times, and would join the namespace and the resource each time.
+	// Pass the whole path at once. client-go builds the URL five times, and would join the namespace and the resource
+	// each time.
 	return request.AbsPath(root, r.Group, r.Version, "namespaces", n.name, r.Resource)
 }
 
-// answerBuffers holds buffers of at most keptAnswerBytes. The library would allocate each answer twice, and that
-// garbage costs a leader with a large heap much processor time.
+// answerBuffers pools the buffers for responses, up to a size of keptAnswerBytes. client-go would allocate each
+// response twice, and collecting that garbage costs much CPU on a leader with a large heap.
 var answerBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 const keptAnswerBytes = 256 << 10
 
-// read sends a request that only reads, see send.
+// read sends a read-only request, decodes the response as send does, and classifies any error.
 func (n *Namespace) read(ctx context.Context, verb string, r resource, request *rest.Request, into any, kind *string) error {
 	return n.failed(verb, r, send(ctx, request, true, into, kind))
 }
 
-// send makes a request, and decodes its answer. kind points to the field of into that gets the kind.
-// An answer without one is not from Kubernetes, and must not count as an empty list. The error is for failed.
+// send makes a request, and decodes the response into into. kind points to the field of into that receives the object's
+// kind. A response without a kind is not from Kubernetes, and must not count as an empty list. The caller must classify
+// the error with Namespace.failed.
 func send(ctx context.Context, request *rest.Request, onlyReads bool, into any, kind *string) error {
 	buffer := answerBuffers.Get().(*bytes.Buffer)
 	defer func() {
@@ -161,7 +163,7 @@ func send(ctx context.Context, request *rest.Request, onlyReads bool, into any, 
 	return errNotKubernetes
 }
 
-// receive makes a request, and returns an answer that may lie in buffer.
+// receive makes a request, and returns the response body, which may share memory with buffer.
 func receive(ctx context.Context, request *rest.Request, onlyReads bool, buffer *bytes.Buffer) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -179,7 +181,8 @@ func receive(ctx context.Context, request *rest.Request, onlyReads bool, buffer 
 	return buffer.Bytes(), err
 }
 
-// create creates an object, and returns it as Kubernetes has stored it. The error is for failed.
+// create creates an object, and returns it as Kubernetes has stored it. The caller must classify the error with
+// Namespace.failed.
 func create[T any](ctx context.Context, n *Namespace, r resource, object map[string]any, dryRun ...string) (T, error) {
 	body, err := json.Marshal(object)
 	if err != nil {
@@ -194,15 +197,15 @@ func create[T any](ctx context.Context, n *Namespace, r resource, object map[str
 	return made.Object, err
 }
 
-// apply sets the given fields of a Deployment and owns them as manager. It changes only the version
-// that the caller has seen: if the Deployment has changed since, the caller must read it again, and
-// if it is gone, it is not recreated.
+// apply sets the given fields of a Deployment by server-side apply, as the field manager manager. It changes only the
+// version that the caller has seen: if the Deployment has changed since, the caller must read it again, and if it is
+// gone, it is not recreated.
 func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment, force bool, spec map[string]any) error {
 	return n.applyWith(ctx, manager, seen, force, map[string]any{}, spec)
 }
 
-// applyWith is apply with fields of the Deployment's metadata. The version that it writes counts as
-// seen.
+// applyWith is like apply, but also sets fields of the Deployment's metadata. It stores the new resourceVersion in
+// seen, so that the caller can apply again.
 func (n *Namespace) applyWith(ctx context.Context, manager string, seen *deployment, force bool, meta, spec map[string]any) error {
 	meta["name"], meta["uid"], meta["resourceVersion"] = seen.Metadata.Name, seen.Metadata.UID, seen.Metadata.ResourceVersion
 	version, err := n.sendApply(ctx, manager, seen.Metadata.Name, force, map[string]any{"metadata": meta, "spec": spec})
@@ -215,7 +218,8 @@ func (n *Namespace) applyWith(ctx context.Context, manager string, seen *deploym
 	return n.failed("patch", deployments, err)
 }
 
-// sendApply applies to a Deployment, and returns its new version. The error is for failed.
+// sendApply sends a server-side apply for a Deployment, and returns the new resourceVersion. The caller must classify
+// the error with Namespace.failed.
 func (n *Namespace) sendApply(ctx context.Context, manager, name string, force bool, object map[string]any) (version string, err error) {
 	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
 	body, err := json.Marshal(object)

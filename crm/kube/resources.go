@@ -18,7 +18,7 @@ var (
 	pods          = resource{Version: "v1", Resource: "pods"}
 )
 
-// name is how messages and roles name a resource.
+// name returns the resource's name as error messages and RBAC rules spell it.
 func (r resource) name() string {
 	if r.Group == "" || r.Group == "apps" {
 		return r.Resource
@@ -196,7 +196,8 @@ type pod struct {
 		ContainerStatuses     []containerStatus `json:"containerStatuses"`
 		InitContainerStatuses []containerStatus `json:"initContainerStatuses"`
 	} `json:"status"`
-	// evictedFor is set by noteEviction.
+	// evictedFor is "disk" or "memory" if the pod waits for a machine that is short of that resource. noteEviction sets
+	// it.
 	evictedFor string
 }
 
@@ -204,7 +205,8 @@ type pod struct {
 // pod and creates another one.
 func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
 
-// ready is the word of Kubernetes, except that a data grid serves without its guard.
+// ready reports whether a pod is Ready and not terminating. A data grid's pod also counts as ready if only its guard
+// container is not, because it serves without the guard.
 func (p *pod) ready() bool {
 	guard := p.statusOf(guardContainer)
 	lacksOnlyGuard := guard.Name != "" && !guard.Ready && p.statusOf(gridContainer).Ready

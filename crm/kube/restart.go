@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// restartedAt is the annotation that replaces pods, the same one that kubectl rollout restart
-	// uses. restartManager owns it.
+	// restartedAt is the template annotation whose change makes a Deployment replace its pods, as in kubectl rollout
+	// restart. The field manager restartManager owns it.
 	restartedAt    = "kubectl.kubernetes.io/restartedAt"
 	restartManager = "oprc-pm-restart"
 )
@@ -44,12 +44,13 @@ func (n *Namespace) Restart(ctx context.Context, id, known string) error {
 	return n.replaceGridPod(ctx, grid)
 }
 
-// rewritten makes the CRM write the paused Deployment of a data grid again, unless that has the known image. Only so
-// does the CRM show its settings.
+// rewritten makes the CRM rewrite the paused Deployment of a data grid, and returns the updated unit. That is the only
+// way to learn the CRM's current image and settings. It skips the rewrite if the Deployment already has the image
+// known.
 func (n *Namespace) rewritten(ctx context.Context, id, known string) (*unit, error) {
 	u, err := n.restartable(ctx, id)
 	if err == nil {
-		err = n.hold(ctx, u)
+		err = n.pauseGrid(ctx, u)
 	}
 	if err != nil || u.grid().gridImage() == known {
 		return u, err
@@ -60,7 +61,7 @@ func (n *Namespace) rewritten(ctx context.Context, id, known string) (*unit, err
 	before := u.runtime.Metadata.Generation
 	err = n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 	for err == nil && u.runtime.Status.ObservedGeneration <= before {
-		if !wait.For(ctx, 4*endLook) {
+		if !wait.For(ctx, 4*endPollInterval) {
 			return nil, notYet("the CRM has not processed the change of ClassRuntime %s yet", u.runtime.Metadata.Name)
 		}
 		u, err = n.restartable(ctx, id)
@@ -83,9 +84,9 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 
-// deleteEndedPods deletes the pods of a Deployment that an eviction or a shutdown has left, before its pod is
-// replaced. With the strategy Recreate, Kubernetes looks at a Deployment again when its last pod is gone, and it counts
-// those pods too. So it would stop the running pod, and start no new one for minutes.
+// deleteEndedPods deletes the terminated pods that an eviction or a shutdown has left behind. Call it before a
+// Deployment's pod is replaced. With the strategy Recreate, Kubernetes reconciles a Deployment again when its last pod
+// is gone, and it counts terminated pods too. So it would stop the running pod, and start no new one for minutes.
 func (n *Namespace) deleteEndedPods(ctx context.Context, d *deployment) error {
 	for deleted := podsPerPage; deleted == podsPerPage; {
 		left, err := n.pageOfPods(ctx, d.selector(), endedPods)

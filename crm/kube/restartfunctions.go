@@ -33,7 +33,7 @@ func (n *Namespace) restartFunction(ctx context.Context, u *unit, i int) error {
 		return err
 	}
 	if ports := d.Spec.Template.Spec.function().Ports; len(ports) > 0 {
-		if err := n.soften(ctx, d, ports[0].ContainerPort); err != nil {
+		if err := n.addProbeAndPreStop(ctx, d, ports[0].ContainerPort); err != nil {
 			return err
 		}
 	}
@@ -45,8 +45,8 @@ func (n *Namespace) restartFunction(ctx context.Context, u *unit, i int) error {
 	return n.markRestart(ctx, d)
 }
 
-// FunctionsRestarted tells how far the last restart of a unit's functions is. A terminating pod
-// counts as old, because it still answers calls.
+// FunctionsRestarted reports the progress of the last restart of a unit's functions. A terminating pod still counts as
+// an old pod, because it still answers calls.
 func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error) {
 	u, err := n.created(ctx, id)
 	if err != nil {
@@ -56,7 +56,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 	if err != nil {
 		return model.ClusterRestart{}, err
 	}
-	// An obstacle matters more than the progress of another function.
+	// Report a function that can't start in preference to the progress of another function.
 	var obstacle, progress Trouble
 	state, several, old := model.RestartNoPods, len(u.runtime.Spec.Functions) > 1, false
 	for i, f := range u.runtime.Spec.Functions {
@@ -89,7 +89,8 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 	return model.ClusterRestart{State: state}, nil
 }
 
-// created is changeable for a unit that the control plane has a record of.
+// created is like changeable, for a unit that the control plane has a record of. If the unit does not exist in the
+// cluster, it returns ErrNotYet instead of ErrNotFound.
 func (n *Namespace) created(ctx context.Context, id string) (*unit, error) {
 	u, err := n.changeable(ctx, id)
 	if errors.Is(err, ErrNotFound) {
@@ -98,14 +99,14 @@ func (n *Namespace) created(ctx context.Context, id string) (*unit, error) {
 	return u, err
 }
 
-// rolling returns the Deployment of the function at a position, if a change of its template would
-// replace its pods.
+// rolling returns the Deployment of the function at index i. It returns an error if a change of the template would not
+// replace the pods: the function runs on Knative, or its Deployment is missing or paused.
 func (u *unit) rolling(i int) (*deployment, error) {
 	d, key := u.function(i), u.runtime.Spec.Functions[i].FunctionKey
 	switch {
 	case u.service(i) != nil:
 		return nil, invalid("function %s is a Knative service, and only Deployments can be restarted; to get new pods, change a value in its config", key)
-	case d == nil, u.bare(i):
+	case d == nil, u.lostItsSecrets(i):
 		return nil, notYet("function %s has no Deployment now; try again when the unit runs", key)
 	case d.Spec.Paused:
 		return nil, notYet("the Deployment %s is paused; try again when its change is over, or resume it if you paused it", d.Metadata.Name)

@@ -26,7 +26,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 	wanted[0].Secrets = []string{secret}
 	look := func() kube.State {
 		t.Helper()
-		state, err := p.Look(ctx, "u", wanted)
+		state, err := p.ObserveUnit(ctx, "u", wanted)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +59,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 			if got == want {
 				return slices.Compact(messages)
 			}
-			if s := look(); want.Message == "" && (!s.Ready || !s.Carried || !s.Protected || s.Message != "") {
+			if s := look(); want.Message == "" && (!s.Ready || !s.SpecApplied || !s.Protected || s.Message != "") {
 				t.Fatalf("the unit does not count as serving: %+v", s)
 			}
 			messages = append(messages, got.Message)
@@ -81,7 +81,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 	sets := p.cluster.ReplicaSets("u")
 	wanted[0].ProvisionConfig.MinScale = new(uint32(2))
 	change()
-	if got := p.cluster.ReplicaSets("u"); len(got) != len(sets) || !look().Current {
+	if got := p.cluster.ReplicaSets("u"); len(got) != len(sets) || !look().UpToDate {
 		t.Errorf("got the ReplicaSets %q after the CRM scaled the function, and %q before", got, sets)
 	}
 

@@ -16,37 +16,40 @@ const (
 	savedAnnotation = "oprc-pm/saved-as"
 )
 
-// ErrNotSwitched is the cause of an ErrInvalid after which a restore can only be canceled.
+// ErrNotSwitched means that a restore has not made its new claim the live one, and can now only be canceled. Such an
+// error also matches ErrInvalid.
 var ErrNotSwitched = errors.New("the restore has not switched")
 
 func notSwitched(message string) error {
 	return &Error{Kind: ErrInvalid, Message: message, Err: ErrNotSwitched}
 }
 
-// Restoration takes the steps of one restore of objects in a namespace. Each step may be repeated, and returns
-// ErrNotYet while it waits for Kubernetes.
+// Restoration performs the Kubernetes steps of restoring one backup: it creates a second claim, runs a data grid to
+// fill it, and switches the unit to it. Each step may be repeated, and returns ErrNotYet while it waits for Kubernetes.
 type Restoration struct {
 	n *Namespace
 	RestoreTarget
-	// livePod is where CheckRoom has last asked.
+	// livePod is the pod whose guard CheckDiskSpace last asked for the free disk space.
 	livePod string
 }
 
 // RestoreTarget says what a Restoration works on.
 type RestoreTarget struct {
-	// ID is that of the restore, and Claim gets the backup's objects.
+	// ID is the id of the restore. Claim is the name of the claim that receives the backup's objects.
 	ID, Claim string
-	// Unit needs the id that its cluster has given it, its deployment, its class and its volume.
+	// Unit is the unit to restore. It must have the id that its CRM has given it, its deployment, its class and its
+	// volume.
 	Unit model.DeploymentUnit
 }
 
-// Restoration returns the steps of a restore. It sends no request.
+// Restoration returns a Restoration for the target. It sends no request.
 func (n *Namespace) Restoration(target RestoreTarget) *Restoration {
 	return &Restoration{n: n, RestoreTarget: target}
 }
 
-// ClaimsForRestore returns the claims that a restore would use for a unit. It changes nothing. The new claim has
-// the name that the data grid does not mount, or a pod that waits for a lost claim would take it half filled.
+// ClaimsForRestore returns the claims that a restore would use for a unit. It changes nothing. Of the volume's two
+// claim names, the new claim gets the one that the data grid does not mount. Otherwise a pod that waits for a lost
+// claim would start on the new claim while it is only half filled.
 func (n *Namespace) ClaimsForRestore(ctx context.Context, id string) (none model.RestoreClaims, _ error) {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -69,11 +72,11 @@ func (n *Namespace) ClaimsForRestore(ctx context.Context, id string) (none model
 		return none, cmp.Or(err, notYet("its data grid is moving to claim %s", found.Claim))
 	}
 	found.Deletes = pair.replaced(found.Claim)
-	found.Room, _ = n.sharedRoom(ctx, id, "")
+	found.Room, _ = n.sharedDiskSpace(ctx, id, "")
 	return found, nil
 }
 
-// replaced describes a claim that a restore has replaced, or returns nil for any other.
+// replaced returns the details of the named claim if a restore has replaced it, and otherwise nil.
 func (p claimPair) replaced(name string) *model.ReplacedClaim {
 	c := p.named(name)
 	if c == nil || c.Metadata.deleting() || p.aside(c) == "" || p.aside(c) == asideFilling {
@@ -82,7 +85,8 @@ func (p claimPair) replaced(name string) *model.ReplacedClaim {
 	return &model.ReplacedClaim{SavedAs: shorten(c.Metadata.Annotations[savedAnnotation])}
 }
 
-// Replaced describes a claim that a restore has replaced. It returns nil for any other, and if the claim is gone.
+// Replaced returns the details of the named claim if a restore has replaced it. It returns nil for any other claim, and
+// if the claim is gone.
 func (r *Restoration) Replaced(ctx context.Context, name string) (*model.ReplacedClaim, error) {
 	pair, err := r.n.claimsOf(ctx, name)
 	return pair.replaced(name), err
@@ -101,8 +105,8 @@ func (r *Restoration) isOwn(c *claim) bool {
 	return c != nil && !c.Metadata.deleting() && c.Metadata.Annotations[restoreAnnotation] == r.ID
 }
 
-// CreateClaim creates the claim to fill. It first deletes a claim of that name that is set aside, but never one
-// with objects that are yet to be saved.
+// CreateClaim creates the claim that receives the backup's objects. If a claim of that name is left from an earlier
+// restore, it deletes that claim first, but never while its objects are yet to be saved in a backup.
 func (r *Restoration) CreateClaim(ctx context.Context) error {
 	pair, err := r.n.claimsOf(ctx, r.Claim)
 	if err != nil {
@@ -128,7 +132,8 @@ func (r *Restoration) CreateClaim(ctx context.Context) error {
 	return cmp.Or(r.stopIsolated(ctx), notYet("claim %s is being deleted", r.Claim))
 }
 
-// createClaim creates the claim to fill like the live one, which may be nil.
+// createClaim creates the claim that receives the backup's objects, with the size and storage class of the live claim.
+// If live is nil, it uses those that the unit requests.
 func (r *Restoration) createClaim(ctx context.Context, live *claim) error {
 	u, err := r.n.changeable(ctx, r.Unit.ID)
 	if err != nil {
@@ -151,8 +156,9 @@ func (r *Restoration) createClaim(ctx context.Context, live *claim) error {
 	return err
 }
 
-// Switch makes the filled claim the live one, and moves the data grid there. If objection is not "", it only ends a
-// switch that has begun, and otherwise returns ErrNotSwitched.
+// Switch makes the filled claim the live one, and moves the data grid to it. objection is the caller's reason not to
+// switch, or "". With an objection, Switch only completes a switch that has already begun, and otherwise returns
+// ErrNotSwitched.
 func (r *Restoration) Switch(ctx context.Context, objection string) error {
 	pair, err := r.n.claimsOf(ctx, r.Claim)
 	if err != nil {
@@ -166,15 +172,17 @@ func (r *Restoration) Switch(ctx context.Context, objection string) error {
 	case objection != "":
 		return notSwitched(objection)
 	default:
-		// The version keeps this write from coming after the deletion of a claim whose restore was canceled.
+		// The write names the claim's resourceVersion, so that it fails if the restore was canceled and the claim
+		// deleted meanwhile.
 		live := map[string]any{asideAnnotation: nil, replacesAnnotation: cmp.Or(old, &claim{}).Metadata.UID}
 		if err := r.n.annotate(ctx, r.Claim, fresh.Metadata.ResourceVersion, live); err != nil {
 			return err
 		}
 	}
-	// The old claim must stay aside even if the new one is lost.
+	// Annotate the old claim as replaced too, so that it does not become live again if the new claim is lost.
 	if old != nil && old.Metadata.Annotations[asideAnnotation] == "" {
-		// A person may have made it live again since it was last saved.
+		// Forget which backup has the old claim's objects: a person may have put the claim back into use since that
+		// backup.
 		aside := map[string]any{asideAnnotation: asideReplaced, savedAnnotation: nil}
 		if err := r.n.annotate(ctx, old.Metadata.Name, "", aside); err != nil {
 			return err
@@ -197,7 +205,8 @@ func (r *Restoration) HasSwitched(ctx context.Context) (bool, error) {
 	return r.isOwn(c) && pair.aside(c) == "", err
 }
 
-// Discard removes the isolated data grid, and the claim that this restore has not switched to.
+// Discard removes the isolated data grid. It also deletes the claim that this restore was filling, unless the restore
+// has switched to it.
 func (r *Restoration) Discard(ctx context.Context) error {
 	if err := r.stopIsolated(ctx); err != nil {
 		return err

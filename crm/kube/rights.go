@@ -20,9 +20,9 @@ var (
 // Name returns the name of the namespace.
 func (n *Namespace) Name() string { return n.name }
 
-// MissingRights returns the required Rules that the credentials lack, as VERB RESOURCE. The first question
-// opens the connection, and the others share one round trip.
-func (n *Namespace) MissingRights(ctx context.Context) ([]string, error) {
+// MissingPermissions returns the required Rules that the credentials lack, as VERB RESOURCE. It sends the first access
+// review alone, which opens the connection, and then the others in parallel.
+func (n *Namespace) MissingPermissions(ctx context.Context) ([]string, error) {
 	var rights []map[string]any
 	var names []string
 	for _, rule := range Rules() {

@@ -27,7 +27,7 @@ func TestMissingRights(t *testing.T) {
 		question["status"] = object{"allowed": asked["namespace"] == "oaas" && !forward}
 		return http.StatusCreated, question
 	}
-	missing, err := n.MissingRights(t.Context())
+	missing, err := n.MissingPermissions(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

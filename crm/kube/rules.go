@@ -21,7 +21,7 @@ func Rules() []Rule {
 		{Group: deployments.Group, Resource: deployments.Resource, Verbs: []string{"get", "list", "create", "patch", "delete"}},
 		{Group: replicaSets.Group, Resource: replicaSets.Resource, Verbs: []string{"delete"}},
 		{Group: pods.Group, Resource: pods.Resource, Verbs: []string{"list", "delete"}},
-		// The API server requires one verb or the other, depending on its version.
+		// The API server requires either create or get for a port-forward, depending on its version.
 		{Group: pods.Group, Resource: pods.Resource + "/portforward", Verbs: []string{"create", "get"}},
 		{Group: knativeServices.Group, Resource: knativeServices.Resource, Verbs: []string{"list"}},
 		{Resource: claims.Resource, Verbs: []string{"get", "create", "patch", "delete"}, Optional: true},

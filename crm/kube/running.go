@@ -12,11 +12,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// RunningGrid finds the data grid that serves a unit. Callers ask anew for each request of a user,
-// because a pod that was replaced goes on answering for half a minute. A *model.Error says that
-// there is none.
+// RunningGrid finds the data grid that serves a unit. Callers must not cache the result between users' requests,
+// because a pod that was replaced keeps answering for half a minute. A *model.Error means that no data grid is running.
 func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGrid, error) {
-	// Users must not use up the rate of requests that the dispatcher needs. The API limits them.
+	// Bypass the client's rate limiter, so that users' requests don't use up the rate that the dispatcher needs. The
+	// HTTP API limits those requests itself.
 	answer := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods").
 		Param("labelSelector", "app="+gridName(baseName(runtimeName(id)))).Param("fieldSelector", livePods).Throttle(nil).Do(ctx)
 	if err := answer.Error(); err != nil {
@@ -47,7 +47,7 @@ func runningGrid(all []pod) (model.RunningGrid, error) {
 	}, err
 }
 
-// collectionSettings is one item of the variable ODGM_COLLECTION.
+// collectionSettings is one item of the JSON list in a data grid's environment variable ODGM_COLLECTION.
 type collectionSettings struct {
 	Name        string                  `json:"name"`
 	Partitions  uint32                  `json:"partition_count"`
@@ -65,7 +65,8 @@ type collectionSettings struct {
 	} `json:"invocations"`
 }
 
-// folders returns model.GridCollection.Folders. A data grid names each folder after the id of its shard.
+// folders returns the folder on disk of each partition, for model.GridCollection.Folders. A data grid names each folder
+// after the id of its shard.
 func (s *collectionSettings) folders() (folders map[uint32]string) {
 	if s.Options.Path == "" || !strings.EqualFold(s.ShardType, "none") {
 		return nil
@@ -99,7 +100,8 @@ func (s *podSpec) collections() ([]model.GridCollection, error) {
 	for i, one := range settings {
 		c := model.GridCollection{Name: one.Name, ShardType: strings.ToLower(one.ShardType), Partitions: min(max(1, one.Partitions), model.MaxPartition+1), Methods: map[string]model.GridMethod{}}
 		for p := range c.Partitions {
-			// Without an assignment, the data grid chooses its shards itself, and only it can tell.
+			// Without an assignment, the data grid chooses its shards itself. We can't know its choice, so we assume
+			// that it holds the partition.
 			if nameless != nil || int(p) >= len(one.Assignments) || slices.Contains(one.Assignments[p].Replica, self) {
 				c.Held = append(c.Held, p)
 			}

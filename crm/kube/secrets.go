@@ -13,16 +13,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The CRM knows nothing about secrets, so two writers share a function's Deployment. It stays paused
-// from our write until the CRM's, because a pod must never start with only one of them.
+// The CRM knows nothing about secrets, so both it and we write to a function's Deployment. The Deployment stays paused
+// from our write until the CRM's, because a pod must never start with only one of the two changes.
 
 const (
-	// secretsManager owns a function's secrets, and the pause that goes with a change of them.
+	// secretsManager is the field manager that owns a function's secrets, and the field paused while they change.
 	secretsManager = "oprc-pm-secrets"
-	// pausedLabel holds the name of the ClassRuntime on a Deployment that is paused for that reason.
+	// pausedLabel marks a Deployment that is paused for a change of its secrets. Its value is the name of the
+	// ClassRuntime.
 	pausedLabel = "oprc-pm/awaits-crm"
-	// secretsAnnotation holds the secrets of a ClassRuntime's functions, for which its spec has no
-	// field. Restore needs them even if the caller no longer knows the unit's content.
+	// secretsAnnotation on a ClassRuntime holds the names of its functions' secrets, for which its spec has no field.
+	// RecreateMissing needs them even if the caller no longer knows the unit's spec.
 	secretsAnnotation = "oprc-pm/secrets" //nolint:gosec // the name of an annotation
 )
 
@@ -65,12 +66,12 @@ func (s *podSpec) secrets() (names secretNames) {
 	return names
 }
 
-// secretFields returns the fields of a container and of its pod that give a function its secrets.
-// now is the container as it is.
+// secretFields returns the fields of a container and of its pod that give a function its secrets. now is the function's
+// current container.
 func secretFields(f model.FunctionDeploymentSpec, now *container) (container, pod map[string]any) {
 	container = map[string]any{"name": "function"}
 	pod = map[string]any{"containers": []any{container}}
-	// envFrom can only be written as a whole, so the entries of others must be repeated.
+	// envFrom can only be written as a whole, so we must repeat the entries that other writers have added.
 	var sources, pulls []any
 	for _, source := range now.EnvFrom {
 		if ownSecret(source["secretRef"]) == "" {
@@ -92,7 +93,7 @@ func secretFields(f model.FunctionDeploymentSpec, now *container) (container, po
 	return container, pod
 }
 
-// readSecrets completes the functions of a ClassRuntime from its annotation.
+// readSecrets fills in the secrets of a ClassRuntime's functions from secretsAnnotation.
 func (r *classRuntime) readSecrets() {
 	var noted map[string]secretNames
 	if text := r.Metadata.Annotations[secretsAnnotation]; text == "" || json.Unmarshal([]byte(text), &noted) != nil {
@@ -148,9 +149,10 @@ func (n *Namespace) prepareFunctions(ctx context.Context, u *unit, functions []m
 		name := functionName(u.base, i, len(functions))
 		labels := map[string]any{"app": name, ownerLabel: u.runtime.Metadata.Name}
 		fields, pod := secretFields(f, &container{})
-		// Kubernetes derives imagePullPolicy from the first image, so a placeholder would not do.
+		// Set the real image. Kubernetes derives imagePullPolicy from the first image, so a placeholder could give the
+		// wrong policy.
 		fields["image"] = *f.ProvisionConfig.ContainerImage
-		// Without force, this cannot replace an image that the CRM has just written.
+		// Apply without force, so that we can't overwrite an image that the CRM has just written.
 		err := n.make(ctx, secretsManager, name, false, map[string]any{
 			"metadata": map[string]any{"name": name, "labels": map[string]any{pausedLabel: u.runtime.Metadata.Name}},
 			"spec": map[string]any{
@@ -185,18 +187,19 @@ func (d *deployment) hasSecretsOf(f model.FunctionDeploymentSpec) bool {
 
 func (d *deployment) pausedForSecrets() bool { return d.Metadata.Labels[pausedLabel] != "" }
 
-// bare reports whether the CRM has recreated the function at a position without its secrets. It
-// does so if it notices before we do that a unit's Deployments are gone. Such a Deployment has no
-// probe either. One with a probe was edited or rolled back by hand, and Change corrects it.
-func (u *unit) bare(i int) bool {
+// lostItsSecrets reports whether the CRM has recreated the Deployment of function i without its secrets. That happens
+// if the CRM notices before we do that a unit's Deployments are gone. Such a Deployment has no readiness probe either.
+// A Deployment that lacks the secrets but has a probe was edited or rolled back by hand, and Change corrects it.
+func (u *unit) lostItsSecrets(i int) bool {
 	d := u.function(i)
 	return d != nil && u.runtime.Spec.Functions[i].HasSecrets() && !d.pausedForSecrets() &&
 		d.hasSecretsOf(model.FunctionDeploymentSpec{}) && d.Spec.Template.Spec.function().ReadinessProbe == nil
 }
 
-// SyncSecrets resumes the paused functions of a unit that the CRM has written by now. It deletes a
-// bare Deployment, because a rolling update would leave its pods answering for as long as a Secret
-// is missing. Restore then has it recreated. functions are as for Look.
+// SyncSecrets resumes each function that is paused for its secrets, once the CRM has written its Deployment. It deletes
+// a Deployment that the CRM has recreated without secrets, because a rolling update would leave the old pods answering
+// for as long as a Secret is missing. RecreateMissing then has that Deployment recreated. functions is the desired
+// spec.
 func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -207,7 +210,7 @@ func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []mode
 	}
 	for i, f := range functions {
 		switch d := u.function(i); {
-		case u.bare(i):
+		case u.lostItsSecrets(i):
 			err = n.remove(ctx, d)
 		case d != nil && d.pausedForSecrets() && u.carries(d, f):
 			err = n.resume(ctx, u, i, f)
@@ -228,7 +231,7 @@ func (n *Namespace) resume(ctx context.Context, u *unit, i int, f model.Function
 			return err
 		}
 	}
-	if err := n.soften(ctx, u.function(i), port(f)); err != nil {
+	if err := n.addProbeAndPreStop(ctx, u.function(i), port(f)); err != nil {
 		return err
 	}
 	return n.applySecrets(ctx, u, u.function(i), f, false)

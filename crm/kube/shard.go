@@ -16,9 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The calls for one object, with their protobuf field numbers. All take a collection (1) and a
-// partition (2). Get takes an id (4) and returns an object (1). Set takes an object (4) and an id
-// (5). BatchSetValues takes an id (4) and the keys to delete (6).
+// These are the data grid's gRPC methods for one object. The numbers are protobuf field numbers. All take a collection
+// (1) and a partition (2). Get takes an id (4) and returns an object (1). Set takes an object (4) and an id (5).
+// BatchSetValues takes an id (4) and the keys to delete (6).
 const (
 	getMethod   = "/oprc.DataService/Get"
 	setMethod   = "/oprc.DataService/Set"
@@ -60,7 +60,7 @@ func (s *OpenedShard) Close() { s.release() }
 
 // List returns a page of objects and the cursor of the next one.
 func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error) {
-	err = s.listings.inTurn(ctx, s.link.process, func() (err error) {
+	err = s.listings.runExclusive(ctx, s.link.process, func() (err error) {
 		ctx, cancel := context.WithTimeout(ctx, listTimeout)
 		defer cancel()
 		if page, next, err = listObjects(ctx, s.link.ClientConn, s.of, prefix, cursor, limit); err != nil {
@@ -73,7 +73,7 @@ func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, li
 
 // Get returns an object whose Size is at most maxBytes.
 func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model.Object, found bool, err error) {
-	// The answer also holds the text of the triggers.
+	// Allow a response that is larger than maxBytes, because it also holds the object's triggers.
 	answer, err := s.call(ctx, getMethod, gridwire.AppendText(s.of.request(), 4, id), maxBytes+maxBytes/4+4096)
 	if err == nil {
 		if o, err = gridwire.ReadObject(answer, maxBytes); err != nil && !errors.Is(err, gridwire.ErrTooManyEntries) {
@@ -94,7 +94,7 @@ func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model
 
 // Set writes the entries and triggers of an object in one call.
 func (s *OpenedShard) Set(ctx context.Context, o model.Object) error {
-	// The field of the object must be there even if it is empty, or the data grid panics.
+	// Field 4, the object, must be present even if it is empty, or the data grid panics.
 	request := gridwire.AppendText(gridwire.AppendText(s.of.request(), 5, o.ID), 4, gridwire.EncodeObject(o))
 	_, err := s.call(ctx, setMethod, request, 4096)
 	return err
@@ -126,7 +126,8 @@ func (s *OpenedShard) call(ctx context.Context, method string, request []byte, m
 	return nil, s.explain(err, len(trailer) > 0)
 }
 
-// explain interprets the gRPC error of a call. answered is true if the data grid sent it.
+// explain converts the gRPC error of a call. answered is true if the error came from the data grid, and not from the
+// connection.
 func (s *OpenedShard) explain(err error, answered bool) error {
 	code, message := model.CodeClusterUnavailable, "the connection to the data grid ended"
 	switch said := status.Convert(err); {

@@ -41,7 +41,7 @@ func newPlatform(t *testing.T) *platform {
 	t.Helper()
 	p := &platform{t: t, now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	p.platform = sim.NewPlatform(sim.PlatformConfig{Now: p.Now})
-	p.cluster = sim.StartFor(t, sim.Config{Name: "edge", Now: p.Now, Platform: p.platform})
+	p.cluster = sim.StartForTest(t, sim.Config{Name: "edge", Now: p.Now, Platform: p.platform})
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	err := p.cluster.WriteKubeconfig(file)
 	if err == nil {
@@ -103,7 +103,7 @@ func (p *platform) pass(d time.Duration) {
 // look returns an ErrNotYet until the state is as wanted.
 func (p *platform) look(id, image string, wanted func(kube.State) bool) func() error {
 	return func() error {
-		state, err := p.Look(p.t.Context(), id, functions(image))
+		state, err := p.ObserveUnit(p.t.Context(), id, functions(image))
 		if err == nil && !wanted(state) {
 			err = &kube.Error{Kind: kube.ErrNotYet, Message: fmt.Sprintf("state is %+v", state)}
 		}
@@ -122,12 +122,12 @@ func functions(image string) []model.FunctionDeploymentSpec {
 func TestOnThePlatform(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t)
-	p.cluster.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "cart:none", Waiting: "ImagePullBackOff", Message: "back-off: not found"}}})
+	p.cluster.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "cart:none", WaitingReason: "ImagePullBackOff", Message: "back-off: not found"}}})
 	protect := func() error { return p.ReadAndProtect(t.Context()) }
 	change := func(image string) func() error {
 		return func() error { return p.Change(t.Context(), "u", functions(image)) }
 	}
-	current := func(s kube.State) bool { return s.Current && s.Ready && s.Protected && s.Message == "" }
+	current := func(s kube.State) bool { return s.UpToDate && s.Ready && s.Protected && s.Message == "" }
 
 	p.deploy("u", "cart:1")
 	p.until("protect", protect)
@@ -158,7 +158,7 @@ func TestOnThePlatform(t *testing.T) {
 	p.until("run the second", p.look("u", "cart:2", current))
 	p.until("change to what does not exist", change("cart:none"))
 	p.until("say why", p.look("u", "cart:none", func(s kube.State) bool {
-		return s.Ready && !s.Current && s.Message == "image cart:none cannot be pulled: not found"
+		return s.Ready && !s.UpToDate && s.Message == "image cart:none cannot be pulled: not found"
 	}))
 	p.until("change again", change("cart:3"))
 	p.until("run the third", p.look("u", "cart:3", current))
@@ -168,7 +168,7 @@ func TestOnThePlatform(t *testing.T) {
 
 	deleted := p.Now()
 	p.until("retire", func() error {
-		gone, err := p.Retire(t.Context(), "u")
+		gone, err := p.StopGrid(t.Context(), "u")
 		if err == nil && !gone {
 			err = kube.ErrNotYet
 		}
@@ -182,7 +182,7 @@ func TestOnThePlatform(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.until("finish", func() error {
-		gone, err := p.Finish(t.Context(), "u")
+		gone, err := p.FinishDeletion(t.Context(), "u")
 		if err == nil && !gone {
 			err = kube.ErrNotYet
 		}

@@ -14,8 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
-// These limit one answer from the Kubernetes of a site, which may be stolen. The values are counted too,
-// because an item of two bytes decodes into hundreds. Both allow a list of about 400 Deployments.
+// These limit the size of one response from a site's Kubernetes. A site is not trusted, because it may have been
+// stolen. The number of JSON values is limited too, because a value of two bytes can decode into hundreds of bytes.
+// Both limits allow a list of about 400 Deployments.
 const maxSiteBytes, maxSiteValues = 8 << 20, 100_000
 
 var errTooLarge = errors.New("sends an answer that is too large for a site")
@@ -27,7 +28,8 @@ type siteTransport struct {
 	ahead atomic.Int64
 }
 
-// siteAccess has no credentials: the agent adds its own.
+// siteAccess returns the REST configuration for a site's Kubernetes. It has no credentials, because the agent adds its
+// own.
 func siteAccess(site tunnel.Site) *rest.Config {
 	return &rest.Config{Host: "http://agent" + tunnel.KubernetesPath, Transport: &siteTransport{site: site}}
 }
@@ -63,7 +65,7 @@ func (b *boundedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// site returns the way to the namespace's agent, or nil if it has none.
+// site returns the tunnel to the namespace's agent, or nil if the cluster has no agent.
 func (n *Namespace) site() *tunnel.Site {
 	if t, is := n.config.Transport.(*siteTransport); is {
 		return &t.site

@@ -16,7 +16,7 @@ import (
 // siteThatAnswers has a clock that is a day behind.
 func siteThatAnswers(t *testing.T, answer func(*http.Request) string) *Namespace {
 	t.Helper()
-	n, err := Open(Config{Namespace: "oaas", Site: &tunnel.Site{Cluster: "edge", Through: roundTripper(func(r *http.Request) (*http.Response, error) {
+	n, err := Open(Config{Namespace: "oaas", Site: &tunnel.Site{Cluster: "edge", Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 		header := http.Header{"Content-Type": {"application/json"}, "Date": {time.Now().UTC().Add(-24 * time.Hour).Format(http.TimeFormat)}}
 		return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(answer(r)))}, nil
 	})}})

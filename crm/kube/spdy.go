@@ -15,28 +15,31 @@ import (
 	"time"
 )
 
-// A port-forward is two streams of SPDY 3.1: one for the kubelet's error, and one for the data. This file speaks just
-// that. The library of Kubernetes takes a megabyte and eight goroutines for each connection, and trusts its peer: it
-// inflates any headers, and accepts any number of streams.
+// A port-forward consists of two SPDY 3.1 streams: one for the kubelet's error, and one for the data. This file
+// implements only that much of SPDY. The Kubernetes library takes a megabyte and eight goroutines for each connection,
+// and trusts its peer: it decompresses headers of any size, and accepts any number of streams.
 
 const (
 	spdyHeaderBytes = 8
-	// spdyControl and the kind of a frame take the place of a data frame's stream.
+	// The first four bytes of a control frame are spdyControl combined with the frame's type. In a data frame, they are
+	// the stream id.
 	spdyControl                                                      = 0x8003 << 16
 	spdyOpen, spdyReply, spdyReset, spdyPing, spdyGoAway, spdyWindow = 1, 2, 3, 6, 7, 9
 	// spdyLast is the flag of a stream's last frame.
 	spdyLast = 1
-	// maxSPDYData and maxSPDYReply limit the frames that we read, and spdyChunk those that we write.
+	// maxSPDYData and maxSPDYReply limit the size of the frames that we read. spdyChunk limits the size of the frames
+	// that we write.
 	maxSPDYData, maxSPDYReply, spdyChunk = 256 << 10, 256, 32 << 10
 	errorStream, dataStream              = 1, 3
-	// zlibStart begins the stream of all headers. It names SPDY's dictionary by its checksum.
+	// zlibStart is the header of the zlib stream that carries all SPDY header blocks. It names SPDY's dictionary by its
+	// checksum.
 	zlibStart = "\x78\x20\xe3\xc6\xa7\xc2"
 
-	// goodbyeTimeout is how long the end of a port-forward waits for the API server.
+	// goodbyeTimeout is how long we wait for the API server when a port-forward ends.
 	goodbyeTimeout = time.Second
 )
 
-// forwardNoise matches the ids and paths that come before the cause in a kubelet's words.
+// forwardNoise matches the ids and paths that come before the cause in a kubelet's error message.
 var forwardNoise = regexp.MustCompile(`error forwarding port \d+ to pod \S+ uid \S*: |failed to execute portforward in network namespace \S+ `)
 
 // podConn is a connection to a port of a pod. It has no goroutine, so it answers pings only during a Read.
@@ -44,14 +47,15 @@ type podConn struct {
 	// streamConn is the connection to the API server.
 	streamConn
 	closing sync.Once
-	// failure has the kubelet's words if it can't reach the port.
+	// failure holds the kubelet's error message if the kubelet can't reach the pod's port.
 	failure atomic.Pointer[Error]
 
 	// writing guards frame.
 	writing sync.Mutex
 	frame   []byte
 
-	// The rest belongs to Read. unread is the rest of a data frame, and end is set once no more data can come.
+	// The fields below are used only by the reader. unread is how many bytes of the current data frame are left. end is
+	// set once no more data can come.
 	in              *bufio.Reader
 	unread, replies int
 	dataEnded, told bool
@@ -114,7 +118,8 @@ func (c *podConn) send(head uint32, flags byte, payload []byte) error {
 	return c.sendLocked(head, flags, payload)
 }
 
-// sendLocked writes a frame at once, because each write becomes a packet.
+// sendLocked writes a frame's header and payload in a single write, because each write becomes a packet. The caller
+// holds c.writing.
 func (c *podConn) sendLocked(head uint32, flags byte, payload []byte) error {
 	c.frame = binary.BigEndian.AppendUint32(c.frame[:0], head)
 	c.frame = append(binary.BigEndian.AppendUint32(c.frame, uint32(flags)<<24|uint32(len(payload))), payload...)
@@ -153,7 +158,7 @@ func (c *podConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// awaitCause reads on after the end of the data, because the kubelet says why only then.
+// awaitCause keeps reading briefly after the data stream has ended, because the kubelet sends its error only then.
 func (c *podConn) awaitCause() {
 	defer time.AfterFunc(goodbyeTimeout, func() { _ = c.Close() }).Stop()
 	for !c.told && c.unread == 0 {
@@ -187,7 +192,8 @@ func (c *podConn) readFrame() error {
 	return c.take(head, payload)
 }
 
-// expects reports whether a kubelet may send a frame. A site may have been stolen.
+// expects reports whether a genuine kubelet could send a frame with this header and size. We check this because a site
+// is not trusted.
 func (c *podConn) expects(head uint32, size int) bool {
 	switch head {
 	case errorStream, dataStream:
@@ -202,7 +208,7 @@ func (c *podConn) expects(head uint32, size int) bool {
 	return false
 }
 
-// take acts on a frame that has no data for the reader.
+// take handles a control frame, or a frame of the error stream.
 func (c *podConn) take(head uint32, payload []byte) error {
 	switch head {
 	case errorStream:
@@ -215,7 +221,8 @@ func (c *podConn) take(head uint32, payload []byte) error {
 	case spdyControl | spdyReset:
 		c.endStream(binary.BigEndian.Uint32(payload))
 	case spdyControl | spdyPing:
-		// A write may be blocked until we read on, so an answer does not wait for it.
+		// Reply to the server's ping, unless a write is in progress. That write may be blocked until we read further,
+		// so waiting for it could deadlock.
 		if isOfServer := payload[3]%2 == 0; isOfServer && c.writing.TryLock() {
 			defer c.writing.Unlock()
 			_ = c.sendLocked(head, 0, payload) // the data that has arrived is still to be read
@@ -228,8 +235,8 @@ func (c *podConn) endStream(id uint32) {
 	c.told, c.dataEnded = c.told || id == errorStream, c.dataEnded || id == dataStream
 }
 
-// Close closes the connection to the API server. If the server has stopped reading, the goodbye of TLS or
-// of a WebSocket goes on alone.
+// Close closes the connection to the API server. If the server has stopped reading, Close returns after goodbyeTimeout,
+// and the closing handshake of TLS or the WebSocket continues in the background.
 func (c *podConn) Close() error {
 	c.closing.Do(func() {
 		closed := make(chan struct{})

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// unit is a unit as Kubernetes holds it.
+// unit holds the Kubernetes objects of one unit, as they were read.
 type unit struct {
 	runtime classRuntime
-	// base is the name prefix of its parts.
+	// base is the prefix of the names of the unit's objects.
 	base string
-	// namespace is for messages.
+	// namespace is the name of the unit's namespace, for use in messages.
 	namespace   string
 	deployments []deployment
-	// services are read only when Deployments of functions are missing.
+	// services are the unit's Knative services. They are read only if a function has no Deployment.
 	services []knativeService
 }
 
@@ -39,8 +39,8 @@ func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 	return u, err
 }
 
-// changeable is unit for calls that change it. It fails if the unit is being deleted: the call is
-// too late for that unit, and too early for a successor with the same id.
+// changeable reads a unit for a call that will change it. It fails if the unit is being deleted: the call is too late
+// for that unit, and too early for a successor with the same id.
 func (n *Namespace) changeable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if err == nil && u.runtime.Metadata.deleting() {
@@ -99,8 +99,8 @@ func (u *unit) lacksFunction() bool {
 	return false
 }
 
-// wantsGrid reports whether the CRM creates a data grid for the unit. The resource can disable it.
-// So can the CRM's own settings, which show in the functions that it created.
+// wantsGrid reports whether the CRM creates a data grid for the unit. The ClassRuntime's add-ons can disable the data
+// grid. The CRM's own settings can too; we see that from the environment of the functions that it has created.
 func (u *unit) wantsGrid() bool {
 	isGrid := func(addon string) bool { return strings.EqualFold(addon, "odgm") }
 	if u.runtime.Spec.Addons != nil && !slices.ContainsFunc(u.runtime.Spec.Addons, isGrid) {

@@ -21,13 +21,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
-// A port-forward begins as a request whose connection then carries SPDY. client-go's own upgrades ignore
-// the dialer of a rest.Config, and reduce a refusal to text.
+// A port-forward begins as an HTTP request whose connection is then upgraded to SPDY. We do the upgrade ourselves,
+// because client-go ignores the dialer of a rest.Config, and reduces a refusal to text.
 
 const forwardProtocol = "portforward.k8s.io"
 
-// upgrade opens a port-forward through a WebSocket, as current API servers prefer. If the server or a proxy
-// in front of it has no WebSockets, it asks for SPDY itself.
+// upgrade opens a port-forward through a WebSocket, as current API servers prefer. If the server or a proxy in front of
+// it does not support WebSockets, it falls back to a plain SPDY upgrade.
 func (n *Namespace) upgrade(ctx context.Context, url string) (io.ReadWriteCloser, error) {
 	secured, err := rest.TLSConfigFor(n.config)
 	if err != nil {
@@ -42,7 +42,8 @@ func (n *Namespace) upgrade(ctx context.Context, url string) (io.ReadWriteCloser
 	return conn, err
 }
 
-// upgradeAtSite is upgrade through an agent. That runs beside the API server, and so needs no WebSocket.
+// upgradeAtSite opens a port-forward through a site's agent. The agent runs beside the API server, so a plain SPDY
+// upgrade works, and no WebSocket is needed.
 func (n *Namespace) upgradeAtSite(ctx context.Context, site tunnel.Site, url string) (io.ReadWriteCloser, error) {
 	through := &http.Transport{MaxResponseHeaderBytes: 16 << 10, DisableCompression: true}
 	through.DialContext = func(_ context.Context, network, addr string) (net.Conn, error) {
@@ -89,8 +90,8 @@ func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Tran
 	return stream, nil
 }
 
-// askToSwitch sends a request with the credentials, and returns the body of an answer that switches the
-// protocol. Any other answer becomes an error with the server's words.
+// askToSwitch sends an upgrade request with the credentials, and returns the body of a 101 Switching Protocols
+// response. Any other response becomes an error with the server's message.
 func (n *Namespace) askToSwitch(ctx context.Context, method, url string, header http.Header, through http.RoundTripper) (io.ReadCloser, error) {
 	transport, err := rest.HTTPWrappersForConfig(n.config, through)
 	if err != nil {

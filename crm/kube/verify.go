@@ -19,31 +19,34 @@ import (
 )
 
 const (
-	// No call reveals whether a data grid writes to disk, and older ones ignore the option. But
-	// only those that support disks report releaseVariable, as member 4 of their capabilities.
-	// Setting it has no other effect, because true is their default.
+	// No call reveals whether a data grid writes to disk, and older images ignore the storage option. So we test the
+	// image's age instead: only images that support disks report the value of releaseVariable, in field 4 of the
+	// response of capabilitiesMethod. Setting that variable to true has no other effect, because true is its default in
+	// those images.
 	capabilitiesMethod = "/oprc.DataService/Capabilities"
 	releaseVariable    = "ODGM_EVENT_PIPELINE_ENABLED"
-	// valueMethod takes a collection (1), partition (2), key (5) and object id (6). It answers
-	// NotFound only if the shard is not open.
+	// valueMethod is the gRPC method that reads one entry. Its protobuf fields are a collection (1), partition (2), key
+	// (5) and object id (6). It answers IsNotFound only if the shard is not open.
 	valueMethod = "/oprc.DataService/GetValue"
-	// patienceForCount is how long a data grid may take to say whether a shard is open, on a fast network.
-	patienceForCount = 2 * time.Second
-	// probesAtOnce stays below the 20 canceled calls after which a data grid ends its connection.
+	// shardProbeTimeout is how long a data grid may take to say whether a shard is open, on a fast network.
+	shardProbeTimeout = 2 * time.Second
+	// probesAtOnce limits the concurrent probes of shards. It is below 20, because a data grid closes the connection
+	// after 20 canceled calls.
 	probesAtOnce = 16
-	// openingLogBytes is how much of a log tells how the shards opened. Each poll of a closed shard reads it.
+	// openingLogBytes is how much of the start of a data grid's log we read to learn why a shard did not open. It is
+	// small, because it is read at each poll while a shard is closed.
 	openingLogBytes = 64 << 10
 )
 
-// ErrUnchecked is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
-var ErrUnchecked = errors.New("unchecked")
+// ErrGridUnreachable is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
+var ErrGridUnreachable = errors.New("unchecked")
 
-// ErrDamaged is the cause of VerifyGrid's error if the data grid refuses the files of a shard.
-var ErrDamaged = errors.New("damaged")
+// ErrShardDamaged is the cause of VerifyGrid's error if the data grid rejects the files of a shard as corrupt.
+var ErrShardDamaged = errors.New("damaged")
 
-// VerifyGrid checks that a data grid has its live claim, writes to disk and has opened all shards.
-// Kubernetes considers it ready without any of these. It checks the pods that Look has seen, because
-// the caller records the result for their process. Errors: ErrNoVolume, ErrNotYet.
+// VerifyGrid checks that a data grid mounts the right claim, writes to disk and has opened all shards. Kubernetes
+// considers it ready without any of these. It checks the pods that ObserveUnit has seen, because the caller records the
+// result for the process in those pods. Errors: ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *model.UnitVolume) error {
 	base, grids := baseName(runtimeName(id)), s.gridPods
 	if slices.ContainsFunc(grids, func(p pod) bool { return !p.Spec.isOn(v.Claim) }) {
@@ -53,7 +56,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *mode
 	if err == nil {
 		err = n.keepOnClaim(ctx, id, grids, c.Metadata.Name)
 	}
-	if err != nil && !errors.Is(err, ErrNotFound) && !LacksRight(err) {
+	if err != nil && !errors.Is(err, ErrNotFound) && !IsMissingPermission(err) {
 		return err
 	}
 	g, err := n.dataGridAmong(ctx, grids)
@@ -62,8 +65,8 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *mode
 	}
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
-	case err != nil && g.refused() != nil && n.waits.lasted("port-forward "+gridOf(grids).Process()) > patienceForVolume:
-		return &Error{Kind: ErrInvalid, Message: "cannot check whether the data grid writes to disk: " + err.Error(), Err: ErrUnchecked}
+	case err != nil && g.refused() != nil && n.waits.lasted("port-forward "+gridOf(grids).Process()) > volumeBindTimeout:
+		return &Error{Kind: ErrInvalid, Message: "cannot check whether the data grid writes to disk: " + err.Error(), Err: ErrGridUnreachable}
 	case err != nil && g.refused() != nil:
 		return notYet("its data grid can't be checked yet: %v", err)
 	case err != nil:
@@ -79,7 +82,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *mode
 	}
 	open, err := g.countOpen(ctx, shards)
 	if err == nil && open < len(shards) {
-		if err := n.judgeClosedShards(ctx, grids, v.Claim); err != nil {
+		if err := n.diagnoseClosedShards(ctx, grids, v.Claim); err != nil {
 			return err
 		}
 		return notYet("its data grid has opened %d of %d shards; if this persists, see oprc-pm logs --data-grid, then run oprc-pm rollout restart", open, len(shards))
@@ -87,9 +90,9 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *mode
 	return err
 }
 
-// countOpen returns how many of the given shards a data grid has opened. ErrNotYet means that it
-// does not answer, as while all its threads compile. It never calls statsMethod, which loads every
-// object into the data grid's memory.
+// countOpen returns how many of the given shards a data grid has opened. ErrNotYet means that the data grid does not
+// answer, for example while all its threads compile modules. It never calls statsMethod, which loads every object into
+// the data grid's memory.
 func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (int, error) {
 	if g.link == nil {
 		return 0, g.undialed
@@ -114,7 +117,7 @@ func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (int, error) {
 
 // reads reports whether a shard answers a read of one entry, which need not exist.
 func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, g.patience)
+	ctx, cancel := context.WithTimeout(ctx, g.probeTimeout)
 	defer cancel()
 	request := probeRequest(of)
 	switch err := g.link.Invoke(ctx, valueMethod, &request, new([]byte), grpc.ForceCodec(bytesCodec{})); status.Code(err) {
@@ -127,8 +130,8 @@ func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
 	}
 }
 
-// probeRequest is the request of valueMethod that asks whether a shard is open. Unlike statsMethod it
-// costs the same in a shard of any size, and the data grid never passes it on.
+// probeRequest returns a request for valueMethod that tests whether a shard is open. Unlike statsMethod, it costs the
+// same in a shard of any size, and the data grid never forwards it to another data grid.
 func probeRequest(of Shard) []byte {
 	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), of.Collection)
 	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(of.Partition))
@@ -136,14 +139,15 @@ func probeRequest(of Shard) []byte {
 	return protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), "probe")
 }
 
-// judgeClosedShards returns an error if a data grid has given up on a shard. It never retries, and only the log
-// distinguishes this from a shard that is slow to open. A pod that found its files locked is deleted: after kubectl
-// delete --force, the next pod starts while the old process is still alive.
-func (n *Namespace) judgeClosedShards(ctx context.Context, grids []pod, claim string) error {
+// diagnoseClosedShards returns an error if a data grid has failed to open a shard. The data grid never retries, and
+// only its log distinguishes a failure from a shard that is slow to open. If the shard's files were locked, the pod is
+// deleted so that it starts over. That happens after kubectl delete --force, when the next pod starts while the old
+// process is still alive.
+func (n *Namespace) diagnoseClosedShards(ctx context.Context, grids []pod, claim string) error {
 	if len(grids) != 1 {
 		return nil
 	}
-	// Without the log, the unit's message tells the user what to do.
+	// Ignore a failure to read the log. VerifyGrid's general message then tells the user what to do.
 	lines, _, _ := n.startOfLog(ctx, &grids[0], openingLogBytes)
 	var cause string
 	for _, line := range lines {
@@ -153,7 +157,7 @@ func (n *Namespace) judgeClosedShards(ctx context.Context, grids []pod, claim st
 	case cause == "":
 		return nil
 	case damage.MatchString(cause):
-		return &Error{Kind: ErrInvalid, Message: "the files of a shard are damaged: " + shorten(damage.FindString(cause)), Err: ErrDamaged}
+		return &Error{Kind: ErrInvalid, Message: "the files of a shard are damaged: " + shorten(damage.FindString(cause)), Err: ErrShardDamaged}
 	case !blamesLock(cause):
 		return invalid("a shard did not open; remove the cause, then run oprc-pm rollout restart: %s", shorten(oneLine(cause)))
 	}

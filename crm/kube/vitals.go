@@ -17,13 +17,15 @@ import (
 )
 
 const (
-	// gatherTimeout lets the agent answer before the node gives up. guardsAtOnce limits its port-forwards.
+	// gatherTimeout limits GatherVitals, so that the agent answers before the leader's request times out. guardsAtOnce
+	// limits how many guards the agent asks in parallel.
 	gatherTimeout, guardsAtOnce = 10 * time.Second, 8
 	// localPath is the storage class of k3s. It neither enforces nor expands the size of a claim.
 	localPath = "local-path"
 )
 
-// Vitals is what a node learns of a site's machines.
+// Vitals is what the control plane learns about a site's machines: the agent's report on disks and evictions, and the
+// offset of the site's clock.
 type Vitals struct {
 	tunnel.Vitals
 	ClockAhead time.Duration
@@ -34,19 +36,20 @@ func (n *Namespace) AskVitals(ctx context.Context) (v Vitals, _ error) {
 	if err := n.askAgent(ctx, tunnel.VitalsPath, &v.Vitals); err != nil {
 		return v, err
 	}
-	// Any answer has a date, even a refusal, and this one is the shortest.
+	// Send a request only to learn the site's clock from the Date header. Any response has one, even a refusal, and
+	// this path gives the shortest.
 	n.raw.Get().AbsPath("/livez/ping").MaxRetries(0).Timeout(callTimeout).Do(ctx)
 	v.ClockAhead = n.clockAhead()
 	return v, nil
 }
 
-// GatherVitals is what the agent answers. own is its own disk, or nil. It returns what it can find out, because a full
-// disk can stop Kubernetes too.
+// GatherVitals runs in the agent, and collects the vitals that it reports to the leader. own is the agent's own disk,
+// or nil. It returns a partial result instead of an error, because a full disk can stop Kubernetes too.
 func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunnel.Vitals {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	guarded, err := selected[pod](ctx, n, pods, guardLabel)
-	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx), Written: map[string]string{}}
+	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx), WriteFingerprints: map[string]string{}}
 	if crms, _ := n.crmPods(ctx); len(crms) > 0 && len(crms[0].Spec.Containers) > 0 {
 		v.Images.CRM = crms[0].Spec.Containers[0].Image
 	}
@@ -55,14 +58,15 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 			v.Partial = true
 			continue
 		}
-		if report.Written != "" {
-			v.Written[guarded[i].Spec.claim()] = report.Written
+		if report.WriteFingerprint != "" {
+			v.WriteFingerprints[guarded[i].Spec.claim()] = report.WriteFingerprint
 		}
-		// The leader knows of its own deliveries, and a look at each unit would cost more bytes than they do.
+		// Leave delivered publications out of the digest. The leader knows what it has delivered, and a changed digest
+		// would make it poll every unit, which costs more traffic than the deliveries.
 		report.Disk.Published = ""
 		digest := fnv.New64a()
 		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
-		v.Guards += digest.Sum64()
+		v.GuardsDigest += digest.Sum64()
 		if v.Disk == nil || report.Space.Percent() > v.Disk.Percent() {
 			v.Disk = &model.SiteDisk{DiskSpace: report.Space, Claim: guarded[i].Spec.claim()}
 		}
@@ -99,8 +103,9 @@ func (n *Namespace) askGuards(ctx context.Context, guarded []pod) []*tunnel.Guar
 	return reports
 }
 
-// isFolderOn reports whether a claim is only a folder on a file system. Such provisioners have many names, but a file
-// system of the claim's own would have about the claim's size.
+// isFolderOn reports whether a claim is only a folder on a shared file system, whose size is in space. We can't
+// recognize all such provisioners by name, so we also compare sizes: a dedicated file system would be about as large as
+// the claim.
 func (c *claim) isFolderOn(space model.DiskSpace) bool {
 	milli, err := model.ParseQuantity(cmp.Or(c.Status.Capacity.Storage, c.Spec.Resources.Requests.Storage))
 	share := float64(space.Used+space.Free) / (float64(milli) / 1000)
@@ -111,7 +116,8 @@ func waitsForTaint(p pod) bool {
 	return blamesPressure(find(p.Status.Conditions, "PodScheduled").Message)
 }
 
-// noteEviction tells the pods that wait for a taint what their machine lacks, because the scheduler does not say that.
+// noteEviction sets evictedFor on the pods that a node pressure taint may keep from being scheduled. The scheduler's
+// message does not say which resource is short.
 func (n *Namespace) noteEviction(ctx context.Context, all []pod) {
 	lack := sync.OnceValue(func() string { return n.evictedFor(ctx) })
 	for i := range all {
@@ -121,8 +127,9 @@ func (n *Namespace) noteEviction(ctx context.Context, all []pod) {
 	}
 }
 
-// evictedFor returns what a machine lacks, while that keeps evicted pods from starting again. The agent may not read
-// Nodes, and Kubernetes keeps evicted pods long after the pressure has ended. So some pod must also wait for a taint.
+// evictedFor returns "disk" or "memory" if a machine's shortage of it keeps evicted pods from starting again, and
+// otherwise "". The agent may not read Nodes, so we infer this from the pods. An evicted pod is no proof, because
+// Kubernetes keeps it long after the pressure has ended; some pending pod must also be blocked by a taint.
 func (n *Namespace) evictedFor(ctx context.Context) string {
 	pending, _ := n.pageOfPods(ctx, "", "status.phase=Pending") // then none is found
 	if !slices.ContainsFunc(pending, waitsForTaint) {

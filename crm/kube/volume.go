@@ -16,12 +16,12 @@ import (
 // control plane.
 
 const (
-	// volumeManager owns the fields that put a data grid on its volume.
+	// volumeManager is the field manager that owns the fields which mount a data grid's volume.
 	volumeManager = "oprc-pm-volume"
-	// gridGroup owns the files of a volume. Kubernetes adds it to the groups of the container.
+	// gridGroup is the fsGroup that owns the files of a volume. Kubernetes adds it to the groups of the container.
 	gridGroup = 65532
-	// patienceForVolume is how long a pod waits for its claim to be bound.
-	patienceForVolume = 2 * time.Minute
+	// volumeBindTimeout is how long a pod may wait for its claim to be bound before we report that there is no volume.
+	volumeBindTimeout = 2 * time.Minute
 )
 
 // volumeSecurity returns the security context with which a data grid may write to its volume.
@@ -35,7 +35,8 @@ func (n *Namespace) volumeSecurity(ctx context.Context) (map[string]any, error) 
 	return security, err
 }
 
-// runsOpenShift asks which API groups exist, which every account may read.
+// runsOpenShift reports whether the cluster is OpenShift. It checks for OpenShift's security API group, which every
+// account may do.
 func (n *Namespace) runsOpenShift(ctx context.Context) (bool, error) {
 	return n.isOpenShift.get(ctx, func(ctx context.Context) (bool, error) {
 		err := n.raw.Get().AbsPath("/apis/security.openshift.io").Timeout(callTimeout).Do(ctx).Error()
@@ -67,7 +68,7 @@ func (s *podSpec) claimOf(volume string) string {
 	return ""
 }
 
-// rivals returns the data grids of other units that have a pod on the same claim.
+// rivals returns the data grid Deployments of other units that run a pod on the same volume as u.
 func (n *Namespace) rivals(ctx context.Context, u *unit) ([]deployment, error) {
 	own := u.grid()
 	if own == nil || own.Spec.Template.Spec.claim() == "" {
@@ -135,16 +136,17 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	case c.bound(), scheduled.Reason == "Unschedulable" && !volume:
 		return nil
 	case c.hasSource():
-		// A restore may take hours, and the class must not start empty in memory instead.
+		// Never time out here. Filling the claim from its source may take hours, and after ErrNoVolume the class might
+		// start empty in memory instead.
 		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", name, n.name)
-	case n.waits.lasted("volume "+own[at].Metadata.UID+c.Metadata.UID) < patienceForVolume:
+	case n.waits.lasted("volume "+own[at].Metadata.UID+c.Metadata.UID) < volumeBindTimeout:
 		return notYet("claim %s waits for a volume of storage class %q", name, c.class())
 	}
-	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, name)
+	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, volumeBindTimeout, n.name, name)
 }
 
-// endRivals stops the other data grids on a unit's claim. It relies on the notes on their
-// Deployments, not on the caller's records.
+// endRivals stops the data grids of other units on a unit's claim. It returns ErrNotYet instead if one has shards that
+// the volume v would not open. For that check it reads the Note on each Deployment, not the caller's records.
 func (n *Namespace) endRivals(ctx context.Context, u *unit, v *model.UnitVolume) error {
 	rivals, err := n.rivals(ctx, u)
 	if err != nil {

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// forgetWaitAfter is how long a wait is kept although nobody asks about it.
+// forgetWaitAfter is how long an entry of waits is kept after the last call of lasted for it.
 const forgetWaitAfter = 10 * time.Minute
 
-// waits measures with our own clock how long something in a cluster has lasted. The cluster's timestamps can't tell,
-// because its clock steps when a site finds a time server. A new leader starts each wait again. The zero value is
-// ready for use.
+// waits measures with our own clock how long conditions in a cluster have lasted. We can't use the cluster's
+// timestamps, because a site's clock jumps when it finds a time server. The measurements start over on a new leader.
+// The zero value is ready for use.
 type waits struct {
 	mu    sync.Mutex
 	known map[string]waitSpan
 }
 
-// waitSpan has the first and the last question about a wait.
+// waitSpan holds the times of the first and the latest call of lasted for one name.
 type waitSpan struct{ first, last time.Time }
 
 // lasted returns the time since the first call with the same name.

@@ -26,9 +26,9 @@ const (
 	onlyMetadata  = "application/json;g=meta.k8s.io;v=v1;as=PartialObjectMetadata"
 )
 
-// Watcher receives what a watch sees. Its functions must not block, and may be called concurrently.
-type Watcher struct {
-	// Began is called once. Every later change is reported, until Watch returns.
+// WatchHandlers holds the callbacks of Watch. They must not block, and may be called concurrently.
+type WatchHandlers struct {
+	// Began is called once, when the watch is established. Every later change is reported, until Watch returns.
 	Began func()
 	// Changed gets the RuntimeName of a unit when one of its pods or Deployments has changed.
 	Changed func(unit string)
@@ -40,7 +40,7 @@ type Watcher struct {
 
 // Watch follows the metadata of the units' pods and Deployments, and of the platform's pods. It returns when ctx
 // ends, or when it may have missed a change. The error is never nil.
-func (n *Namespace) Watch(ctx context.Context, to Watcher) error {
+func (n *Namespace) Watch(ctx context.Context, to WatchHandlers) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	var following sync.WaitGroup
@@ -77,17 +77,18 @@ type kindWatch struct {
 	n        *Namespace
 	kind     resource
 	selector string
-	// changed gets the ownerLabel of an object.
+	// changed is called with the value of a changed object's ownerLabel.
 	changed             func(unit string)
 	opened, interrupted func()
-	// version is where the next request resumes. failures counts the requests in a row that did not open.
+	// version is the resourceVersion at which the next request resumes. failures counts the consecutive requests that
+	// could not open the watch.
 	version  string
 	failures int
 }
 
 var errWatchBroke error = &Error{Kind: ErrTemporary, Message: "the Kubernetes API can't resume a watch"}
 
-// follow sends one request after the other, at most one in a second. The error is never nil.
+// follow sends one watch request after the other, at most one a second. The error is never nil.
 func (w *kindWatch) follow(ctx context.Context) error {
 	if w.version == "" || w.version == "0" { // a watch from there may skip changes
 		return unreadable(errors.New("the list has no version"))
@@ -103,7 +104,8 @@ func (w *kindWatch) follow(ctx context.Context) error {
 	}
 }
 
-// request reports the changes in one request. It returns nil if another one may follow.
+// request sends one watch request, and reports its changes until it ends. It returns nil if the watch may resume with
+// another request.
 func (w *kindWatch) request(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, watchPeriod+callTimeout)
 	defer cancel()
@@ -128,7 +130,7 @@ func (w *kindWatch) request(ctx context.Context) error {
 	return nil
 }
 
-// read reports events. It returns nil when the connection ends.
+// read decodes watch events, and calls changed for each. It returns nil when the connection ends.
 func (w *kindWatch) read(events *jsontext.Decoder) error {
 	for {
 		var event struct {

@@ -1,5 +1,5 @@
-// Package lag measures how long this process was ready to run, but did not: it had too much to do, its
-// processor time was limited, or it was stopped. A leader does not count that time against a cluster.
+// Package lag measures how long this process was ready to run but did not, because it was overloaded, its CPU was
+// throttled, or it was suspended. The leader does not count that time toward a cluster's timeouts.
 package lag
 
 import (
@@ -14,11 +14,13 @@ import (
 const (
 	// grace is how late a wake-up may be without counting. Go lets a goroutine run for 10 to 20 ms at a time.
 	grace = 25 * time.Millisecond
-	// A Meter wakes up rarely, which costs an idle node little. For a while after a late wake-up, it wakes up often.
+	// A Meter normally wakes up at the interval rarely, which costs an idle node little. For the duration alertFor
+	// after a late wake-up, it uses the interval often.
 	rarely, often, alertFor = 250 * time.Millisecond, 10 * time.Millisecond, time.Second
 )
 
-// Meter adds up how late its wake-ups are. The zero value is ready for use, and is safe for concurrent use.
+// Meter measures lag by sleeping repeatedly, and adding up how late it wakes up. The zero value is ready for use, and
+// is safe for concurrent use.
 type Meter struct {
 	// mu guards the other fields. due is the time of the next wake-up, or zero outside Run.
 	mu            sync.Mutex
@@ -26,8 +28,8 @@ type Meter struct {
 	due, lastLate time.Time
 }
 
-// Total returns the lag so far. It never decreases, and never grows faster than time passes. It includes a
-// wake-up that is overdue, because after a stop all timers fire together, in any order.
+// Total returns the lag so far. It never decreases, and never grows faster than time passes. It includes a wake-up that
+// is overdue, because after the process was suspended, the caller's timer may fire before the Meter's.
 func (m *Meter) Total() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -45,12 +47,14 @@ func (m *Meter) overdue() time.Duration {
 func (m *Meter) Run(ctx context.Context) {
 	defer m.plan(0)
 	for wait.For(ctx, m.plan(rarely)) {
-		// A timer puts its goroutine before all others, but an answer from the network waits behind them.
+		// Yield, so that the time in the run queue is measured too. A goroutine that a timer wakes runs before all
+		// others, but one that reads a network response waits behind them.
 		runtime.Gosched()
 	}
 }
 
-// plan counts the last wake-up, and returns the time until the next one, which is pause at most. 0 means never.
+// plan adds the lateness of the last wake-up to the total, and returns the time until the next wake-up, which is at
+// most pause. A pause of 0 schedules none.
 func (m *Meter) plan(pause time.Duration) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,10 +2,10 @@ package plan
 
 import "slices"
 
-// A place is kept even if its cluster is not registered. The other units list its node ids and
-// count it, so dropping it would change all of them, and restoring it would change them again. As
-// long as the place is wanted, it stays open without a unit, until its cluster is back or another
-// cluster takes it over.
+// A place (an entry of the deployment's PlacedOn) is kept even if its cluster is not registered. The other units list
+// its data grid node ids and count it, so dropping it would change all of them, and restoring it would change them
+// again. As long as the place is wanted, it stays open without a unit, until its cluster is back or another cluster
+// takes it over.
 
 // missed adds to w.clusters the unregistered clusters that places refer to: the clusters of the
 // places, and the targets that they stand in for. It returns their names.
@@ -33,7 +33,7 @@ func (w *work) missed() []string {
 	return absent
 }
 
-// registered returns the index of a cluster that exists, or -1.
+// registered returns the index of a cluster in w.clusters, or -1 if the cluster is not registered.
 func (w *work) registered(name string) int {
 	if i := w.find(name); i >= 0 && !w.states[i].absent {
 		return i
@@ -45,7 +45,7 @@ func (w *work) registered(name string) int {
 // unit.
 func (w *work) isVacant(p *selection) bool { return w.states[p.cluster].absent }
 
-// isGone reports whether the cluster of a recorded place is not registered.
+// isGone reports whether the cluster of PlacedOn[at] is no longer registered.
 func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Cluster)].absent }
 
 // lostTarget infers from PlacedOn whether an unknown target used to be a cluster or an environment.
@@ -57,7 +57,7 @@ func (w *work) lostTarget(name string) (cluster, environment bool) {
 			return true, false
 		}
 		if wish == "" {
-			wish = w.groupWish(name)
+			wish = w.groupCriteria(name)
 		}
 		if record.Wish == wish {
 			environment = true
@@ -66,14 +66,14 @@ func (w *work) lostTarget(name string) (cluster, environment bool) {
 			standing++
 		}
 	}
-	// A single cluster never has more than one stand-in.
+	// A target with several stand-ins must have been an environment, because a single cluster never has more than one.
 	environment = environment || standing > 1
 	return standing > 0 && !environment, environment
 }
 
-// keepOpen keeps the place of a cluster that is not registered.
+// keepOpen selects PlacedOn[at] again although its cluster is not registered. The place stays without a unit.
 func (w *work) keepOpen(at int, standsFor, wish string) {
-	p := selection{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, wish: wish}
+	p := selection{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, criteria: wish}
 	if name := w.clusters[p.cluster].Name; name != standsFor {
 		p.standsFor = standsFor
 	}

@@ -51,8 +51,8 @@ func TestStandInOutlivesItsTarget(t *testing.T) {
 				selects(t, orphaned, "a", "c")
 				keeps(t, away, orphaned, "a", "c")
 				reports(t, orphaned, "b")
-				if !slices.Equal(orphaned.StoodIn, []string{"b"}) || orphaned.Shortfall != "" || orphaned.Placed[1].For != "b" {
-					t.Errorf("got %v stood in, shortfall %q, places %+v, want c for b", orphaned.StoodIn, orphaned.Shortfall, orphaned.Placed)
+				if !slices.Equal(orphaned.UnknownWithStandIn, []string{"b"}) || orphaned.Shortfall != "" || orphaned.Placed[1].For != "b" {
+					t.Errorf("got %v stood in, shortfall %q, places %+v, want c for b", orphaned.UnknownWithStandIn, orphaned.Shortfall, orphaned.Placed)
 				}
 				says(t, orphaned, "c", "keeps its place; stands in for b, which is not registered")
 				says(t, orphaned, "b", "not registered")
@@ -109,8 +109,8 @@ func TestPlaceOfARemovedTargetIsKeptOpen(t *testing.T) {
 		keeps(t, home, open, "a", "c")
 		reports(t, open, "b")
 		says(t, open, "b", "not registered: its place is kept open")
-		if len(open.StoodIn) > 0 || open.Requirements.Clusters != 2 || open.Shortfall != "" {
-			t.Errorf("got %v stood in, %d clusters needed, shortfall %q, want none, 2, none", open.StoodIn, open.Requirements.Clusters, open.Shortfall)
+		if len(open.UnknownWithStandIn) > 0 || open.Requirements.Clusters != 2 || open.Shortfall != "" {
+			t.Errorf("got %v stood in, %d clusters needed, shortfall %q, want none, 2, none", open.UnknownWithStandIn, open.Requirements.Clusters, open.Shortfall)
 		}
 		if diff := cmp.Diff(home.Placed, open.Placed); diff != "" {
 			t.Errorf("places (-before +after):\n%s", diff)
@@ -156,8 +156,8 @@ func TestPlaceOfARemovedTargetIsKeptOpen(t *testing.T) {
 			selects(t, away, "a", "d", "c")
 			keeps(t, home, away, "a", "c")
 			reports(t, away, "b")
-			if place := away.Placed[1]; place.For != "b" || place.Replaces != "b" || !slices.Equal(away.StoodIn, []string{"b"}) {
-				t.Errorf("got %+v, stood in %v, want it to stand in for b", place, away.StoodIn)
+			if place := away.Placed[1]; place.For != "b" || place.Replaces != "b" || !slices.Equal(away.UnknownWithStandIn, []string{"b"}) {
+				t.Errorf("got %+v, stood in %v, want it to stand in for b", place, away.UnknownWithStandIn)
 			}
 			says(t, away, "b", "left for d: not registered")
 			back := mustMake(t, again(in, away))
@@ -178,7 +178,7 @@ func TestPlaceOfARemovedTargetIsKeptOpen(t *testing.T) {
 		plan := mustMake(t, in)
 		selects(t, plan, "a")
 		reports(t, plan, "late")
-		if len(plan.Placed) != 1 || len(plan.StoodIn) > 0 {
+		if len(plan.Placed) != 1 || len(plan.UnknownWithStandIn) > 0 {
 			t.Errorf("got %+v, want one place", plan.Placed)
 		}
 	})
@@ -248,7 +248,7 @@ func TestPlacesOfARemovedEnvironmentAreKept(t *testing.T) {
 			none := mustMake(t, lost)
 			keeps(t, home, none, "a")
 			reports(t, none, "prod")
-			if stands := placeIn(none, "d").For == "prod"; stands != backups || none.Shortfall != "" || len(none.StoodIn) > 0 {
+			if stands := placeIn(none, "d").For == "prod"; stands != backups || none.Shortfall != "" || len(none.UnknownWithStandIn) > 0 {
 				t.Errorf("got places %+v, shortfall %q, want a stand-in: %v", none.Placed, none.Shortfall, backups)
 			}
 			if diff := cmp.Diff(none.Placed, mustMake(t, again(lost, none)).Placed); diff != "" {
@@ -283,8 +283,8 @@ func TestPlacesOfARemovedEnvironmentAreKept(t *testing.T) {
 		gone := mustMake(t, lost)
 		keeps(t, away, gone, "a", "d", "e")
 		reports(t, gone, "prod")
-		if !slices.Equal(gone.StoodIn, []string{"prod"}) {
-			t.Errorf("stood in: got %v, want prod", gone.StoodIn)
+		if !slices.Equal(gone.UnknownWithStandIn, []string{"prod"}) {
+			t.Errorf("stood in: got %v, want prod", gone.UnknownWithStandIn)
 		}
 		// So it is when the wish changes meanwhile.
 		lost.Deployment.Placement = nil

@@ -10,7 +10,7 @@ import (
 func noAccess(c *Cluster) { c.Capabilities = Capabilities{Platform: true} }
 
 func keepIn(in Input, p Plan, have []model.UnitStatus) Plan {
-	return Keep(p, have, func(name string) Capabilities {
+	return MatchRecorded(p, have, func(name string) Capabilities {
 		return in.Clusters[slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == name })].Capabilities
 	})
 }
@@ -30,10 +30,10 @@ func TestClustersWithoutAccessAreNotChosenForSecrets(t *testing.T) {
 	_, err := fails(t, unregister(in, "c"), ReasonNoFit)
 	contains(t, err.Message, "2 are "+withoutAccess+" (a, b); see oprc-pm clusters access a")
 	found := unregister(in, "c")
-	found.Clusters[0].Undetected = true
+	found.Clusters[0].AccessUndetected = true
 	p = keepIn(found, mustMake(t, found), nil)
-	if !slices.Equal(p.Blocked, []string{"a"}) || p.NoAccess != "" {
-		t.Errorf("access is about to be detected: got %v, %q, want a to wait without a complaint", p.Blocked, p.NoAccess)
+	if !slices.Equal(p.Blocked, []string{"a"}) || p.BlockedReason != "" {
+		t.Errorf("access is about to be detected: got %v, %q, want a to wait without a complaint", p.Blocked, p.BlockedReason)
 	}
 
 	in.Package.Functions[0].Secrets, in.Deployment.TargetEnvs = nil, []string{"dev", "prod"}
@@ -51,7 +51,7 @@ func TestStandInsNeedAccessForSecrets(t *testing.T) {
 		in = again(in, mustMake(t, in))
 		p := mustMake(t, avoid(in, "a"))
 		selects(t, p, "c")
-		contains(t, mustMake(t, unregister(avoid(in, "a"), "c")).Stays, withoutAccess+" (b)")
+		contains(t, mustMake(t, unregister(avoid(in, "a"), "c")).StrandedReason, withoutAccess+" (b)")
 
 		in = again(in, p)
 		selects(t, mustMake(t, in), "a")
@@ -68,13 +68,13 @@ func TestNothingIsAtStakeForABlockedUnit(t *testing.T) {
 		in := input(cart("a"), cluster("a", noAccess), cluster("b", noAccess))
 		first := mustMake(t, in)
 		id := first.Units[0].ID
-		have := []model.UnitStatus{{ID: id, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(first.Units[0]), UnitCall: model.UnitCall{CRMID: id}}}
+		have := []model.UnitStatus{{ID: id, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridDigestOf(first.Units[0]), UnitCall: model.UnitCall{CRMID: id}}}
 		in = again(in, first)
 		in.Package.Functions[0].Secrets, in.Deployment.TargetEnvs = []string{"db"}, []string{target}
 		p := keepIn(in, mustMake(t, in), have)
-		contains(t, p.NoAccess, "oprc-pm clusters access "+target)
-		if len(p.Stakes) > 0 {
-			t.Errorf("to %s: got stakes %v, want none", target, p.Stakes)
+		contains(t, p.BlockedReason, "oprc-pm clusters access "+target)
+		if len(p.UnitsAtStake) > 0 {
+			t.Errorf("to %s: got stakes %v, want none", target, p.UnitsAtStake)
 		}
 		for _, c := range Compare(p, have) {
 			if c.Unit == id && c.Action != ChangeKeep || c.Unit != id && !c.Waits {

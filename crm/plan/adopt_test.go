@@ -16,7 +16,7 @@ func TestAdopt(t *testing.T) {
 	record := func(cluster, id, crmID string, adoption model.Adoption, standsFor string) model.UnitStatus {
 		return model.UnitStatus{ID: id, Cluster: cluster, Phase: model.UnitRunning, Adoption: adoption, StandsFor: standsFor, Generation: 3, UnitCall: model.UnitCall{CRMID: crmID}}
 	}
-	p.Vacant = []model.DeploymentUnit{{ID: "cart-vacantvacant2222", TargetCluster: "c", Generation: 3}}
+	p.VacantUnits = []model.DeploymentUnit{{ID: "cart-vacantvacant2222", TargetCluster: "c", Generation: 3}}
 	pending := model.UnitStatus{ID: ours, Cluster: "a", Phase: model.UnitPending, Generation: 3}
 	platform := func(cluster string) Capabilities { return Capabilities{Platform: cluster != "c"} }
 	for name, test := range map[string]struct {
@@ -57,13 +57,13 @@ func TestAdopt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := Adopt(p, test.have)
+			got := AdoptLegacyUnits(p, test.have)
 			if diff := cmp.Diff(test.want, got, cmpopts.IgnoreFields(model.UnitStatus{}, "Grid", "Stateful")); diff != "" {
 				t.Errorf("records (-want +got):\n%s", diff)
 			}
-			kept := Keep(p, got, platform)
-			if kept.Units[0].ID != test.kept || len(kept.Stakes) > 0 {
-				t.Errorf("the plan's unit is %s with stakes %v, want %s without", kept.Units[0].ID, kept.Stakes, test.kept)
+			kept := MatchRecorded(p, got, platform)
+			if kept.Units[0].ID != test.kept || len(kept.UnitsAtStake) > 0 {
+				t.Errorf("the plan's unit is %s with stakes %v, want %s without", kept.Units[0].ID, kept.UnitsAtStake, test.kept)
 			}
 		})
 	}

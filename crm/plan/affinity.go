@@ -7,9 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// term is an affinity term with the clusters that it points at.
+// term is an affinity term, with the clusters in which the deployment or class that it refers to runs.
 type term struct {
-	// about names what the term points at, for messages.
+	// about names the deployment or class that the term refers to, for messages.
 	about string
 	// away marks an anti-affinity term.
 	away     bool
@@ -33,7 +33,7 @@ const (
 	weightPerLoad = 25.0
 )
 
-// resolveTerms looks up where the deployments run that the terms point at. A term about the
+// resolveTerms looks up, for each affinity term, the clusters in which its deployment or class runs. A term about the
 // deployment itself is ignored.
 func (w *work) resolveTerms() terms {
 	if w.d.Placement == nil {

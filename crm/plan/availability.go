@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// mostAvailability caps the planned availability. A higher value would keep adding clusters
+	// maxAvailability caps the planned availability. A higher value would keep adding clusters
 	// without ever being reached.
-	mostAvailability = 0.999999999
+	maxAvailability = 0.999999999
 	// tolerance allows for rounding errors: 1-0.1*0.1 must be enough for 0.99.
 	tolerance = 1e-12
 	// floorClusters is the largest number of additional clusters for which floor computes a minimum
@@ -22,9 +22,9 @@ const (
 type reliability struct {
 	quorum bool
 	count  int
-	// down is the probability that all are down, without quorum.
+	// down is the probability that all clusters of the set are down. It is used only without quorum.
 	down float64
-	// up[k] is the probability that exactly k are up, with quorum.
+	// up[k] is the probability that exactly k clusters are up. It is used only with quorum.
 	up []float64
 }
 
@@ -94,8 +94,8 @@ func (r reliability) floor(candidates []float64, more int, target float64) float
 	if !r.reachesWith(candidates[0], best, more, target) {
 		return 0
 	}
-	// Find the worst candidate that is good enough. Each of the best ones is, since they would all
-	// be selected.
+	// Search for the worst candidate that is good enough. The best candidates, up to the number to add, are known to be
+	// good enough, since they would all be selected.
 	low, high := min(more, len(candidates))-1, len(candidates)-1
 	for low < high {
 		middle := (low + high + 1) / 2
@@ -108,8 +108,8 @@ func (r reliability) floor(candidates []float64, more int, target float64) float
 	return candidates[low]
 }
 
-// majority raises a number of clusters so that a majority remains after losing half of the original
-// number, and at least one.
+// majority rounds a number of clusters up to an odd number of at least 3, so that a majority survives the loss of half
+// the original number, and at least of one cluster.
 func majority(clusters int) int {
 	survivable := max(clusters/2, 1)
 	return max(clusters, 2*survivable+1)

@@ -42,10 +42,10 @@ type state struct {
 	avoided       bool
 	// absent means that the cluster is not registered. It is listed only because it had places.
 	absent bool
-	// placed is the index into PlacedOn, or -1.
+	// placed is the cluster's index in the deployment's PlacedOn, or -1 if the deployment is not placed there.
 	placed int
-	// taken means that the cluster is selected. reserved means that it is a stand-in and may remain
-	// one.
+	// taken means that the cluster is selected. reserved means that it can't be picked anew, because the deployment
+	// already has a place there that it may keep.
 	taken, reserved bool
 	// self means that the cluster is selected in its own right, not as a stand-in.
 	self bool
@@ -53,27 +53,30 @@ type state struct {
 	named bool
 	// suitability ranks eligible clusters from 0 to 1, ignoring the rest of the selection.
 	suitability float64
-	// lot orders clusters of equal rank. It is 0 until it is needed.
+	// lot is a hash of the deployment and the cluster that breaks ties between clusters of equal rank. It is 0 until it
+	// is needed.
 	lot uint64
 	// score and last are for explanations: the cluster's score in the last pick, and why it was
 	// rejected then.
 	score float64
 	last  rejection
-	// place and successor are for explanations: the number of the place in this cluster, and of the
-	// place that takes over from it. They start at 1; 0 means none.
+	// place and successor are for explanations. place is the position of this cluster in work.places, and successor is
+	// the position of the cluster that replaces it. Both start at 1; 0 means none.
 	place, successor int
 }
 
-// work is one run of Make.
+// work holds the intermediate state of one call of Make.
 type work struct {
-	// onVolume means that exactly one cluster is selected, regardless of availability.
+	// onVolume means that the class keeps its objects on a volume. Exactly one cluster is then selected, regardless of
+	// availability.
 	onVolume bool
 
 	in     *Input
 	d      *model.Deployment
 	policy Policy
 	want   demand
-	// functions are the deployment's, before overrides. secrets means that it has some in any place.
+	// functions are the deployment's functions, before env_overrides are applied. secrets means that a function has
+	// secrets, in any cluster.
 	functions []model.FunctionDeploymentSpec
 	secrets   bool
 	// clusters holds the existing clusters and those that the deployment's places refer to, sorted
@@ -84,33 +87,35 @@ type work struct {
 	spread   []spread
 	named    []target
 	groups   []group
-	// standIns are the clusters that may stand in for a named one. failover and failback are the
-	// deployment's settings, and backups are its backup clusters that exist.
+	// standIns are the clusters that may stand in for a named target. failover and failback are the deployment's
+	// settings, and backups are those of its failover.backups that exist. The lists hold indices into clusters.
 	standIns           []int
 	standInScope       scope
 	fit                []int // the eligible standIns, computed on first use
 	backups            []int
 	failover, failback bool
-	namedWish          string
+	namedCriteria      string
 
 	places   []selection
 	stranded []string
 	// dropped are named targets that cannot be used.
 	dropped []int
-	// searched means that the selection depends on clusters that have no place and are not named.
+	// searched means that the selection depends on clusters that the deployment neither names nor is placed in.
+	// MakeLazy must then plan again with all clusters.
 	searched bool
-	// memory backs the long lists above.
+	// memory holds the pooled buffers from which the long slices above are allocated.
 	memory *scratch
-	words  words
+	words  textArena
 }
 
-// release returns the memory of a finished work for reuse.
+// release returns the buffers of w to the pool. w must not be used afterward.
 func (w *work) release() {
 	w.memory.text = w.words.text
 	w.memory.release()
 }
 
-// namedTargets is used instead of a group's name in digests. No environment can have this name.
+// namedTargets takes the place of an environment's name in the digest of the named targets' selection criteria. No
+// environment can have this name.
 const namedTargets = "named targets"
 
 func newWork(in *Input, class model.Class, onVolume bool) *work {
@@ -138,9 +143,9 @@ func newWork(in *Input, class model.Class, onVolume bool) *work {
 	}
 	w.terms = w.resolveTerms()
 	if requirements := w.terms.requirements(); requirements != "" {
-		w.namedWish = w.want.digest(namedTargets, requirements)
+		w.namedCriteria = w.want.digest(namedTargets, requirements)
 	}
-	w.judge(absent)
+	w.evaluateClusters(absent)
 	return w
 }
 
@@ -155,8 +160,8 @@ func (w *work) find(name string) int {
 	return i
 }
 
-// judge computes the state of every cluster. absent lists the clusters that are not registered.
-func (w *work) judge(absent []string) {
+// evaluateClusters computes the state of every cluster. absent lists the clusters that are not registered.
+func (w *work) evaluateClusters(absent []string) {
 	w.states = w.memory.newStates(len(w.clusters))
 	w.terms.rejectOthers(w)
 	for i := range w.clusters {
@@ -232,7 +237,7 @@ func (w *work) weight(i int) uint32 {
 	return w.clusters[i].Weight
 }
 
-// rejectNew returns why a cluster cannot get a new place, ignoring the rest of the selection. asked
+// rejectNew returns why the deployment can't be newly placed in a cluster, ignoring the rest of the selection. asked
 // means that the cluster was requested by name, so its weight, health and access are ignored.
 func (w *work) rejectNew(i int, asked bool) rejection {
 	c, s := &w.clusters[i], &w.states[i]
@@ -263,7 +268,7 @@ func (w *work) rejectNew(i int, asked bool) rejection {
 
 func full(c *Cluster) bool { return c.Capacity > 0 && c.Units >= c.Capacity }
 
-// open reports whether a cluster accepts new places.
+// open reports whether a cluster accepts new deployments: it is not draining, cordoned or full.
 func (w *work) open(i int) bool {
 	c := &w.clusters[i]
 	return !c.Draining && !c.Cordoned && !full(c)
@@ -279,9 +284,9 @@ func rejectHealth(c *Cluster) rejection {
 	return rejectedUnknown
 }
 
-// rejectPlaced returns why a place should be left. Health, capacity, weight and cordoning are
-// ignored. Affinity counts only if the desired state has changed since the place was chosen, or if
-// the place never satisfied it: a deployment does not follow other deployments around.
+// rejectPlaced returns why the deployment should leave a cluster in which it is already placed. Health, capacity,
+// weight and cordoning are ignored. Affinity counts only if the selection criteria (the digest wish) have changed since
+// the cluster was chosen, or if the cluster never satisfied it: a deployment does not follow other deployments around.
 func (w *work) rejectPlaced(i int, place *model.PlacedCluster, wish string) rejection {
 	s := &w.states[i]
 	switch {

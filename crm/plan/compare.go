@@ -55,7 +55,7 @@ func b2i(b bool) int {
 	return 0
 }
 
-// arrival returns what happens to a unit of the plan.
+// arrival returns the change that brings the planned unit p.Units[n] into its cluster.
 func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) model.PlanChange {
 	unit, replaces := &p.Units[n], p.replaces(p.Units[n].TargetCluster)
 	change := model.PlanChange{Action: ChangeCreate, Cluster: unit.TargetCluster, Unit: unit.ID, Reason: "new in this cluster"}
@@ -85,9 +85,9 @@ func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) model.PlanC
 	case moved != "":
 		change.Replaces, change.Reason = moved, "moves here from cluster "+replaces
 	}
-	_, here := p.StakeIn(unit.TargetCluster)
-	_, there := p.StakeIn(replaces)
-	change.Waits = here || there || p.HoldsAll()
+	_, here := p.UnitAtStakeIn(unit.TargetCluster)
+	_, there := p.UnitAtStakeIn(replaces)
+	change.Waits = here || there || p.BlocksAllNewUnits()
 	return change
 }
 
@@ -95,13 +95,13 @@ func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) model.PlanC
 // unit in its cluster, or nil if there is none.
 func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) model.PlanChange {
 	change := model.PlanChange{Action: ChangeRemove, Cluster: record.Cluster, Unit: record.ID}
-	isRecord := func(s Stake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID }
+	isRecord := func(s UnitAtStake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID }
 	switch {
-	case slices.ContainsFunc(p.Stakes, isRecord):
+	case slices.ContainsFunc(p.UnitsAtStake, isRecord):
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays for the objects of "+p.Class+" in its data grid", true
 	case record.Phase == model.UnitDeleting:
 		change.Reason, change.UnderWay = "being removed", true
-	case p.Spares(record.Cluster):
+	case p.LeavesUnchanged(record.Cluster):
 		change.Action, change.Reason = ChangeKeep, "stays until its successor can get its secrets"
 	case unit == nil && p.DropsSites:
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays while the change waits", true
@@ -120,9 +120,9 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) mode
 	change.HoldsObjects = change.Action == ChangeRemove && HoldsObjects(p, record, Capabilities{})
 	switch {
 	case !change.HoldsObjects:
-	case slices.ContainsFunc(p.Leaving, isRecord):
+	case slices.ContainsFunc(p.AwaitingHandover, isRecord):
 		change.Reason += "; another unit first receives its objects, but the very last writes may be lost"
-	case p.TakesOver(&record):
+	case p.TakesOverVolume(&record):
 		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:
 		change.Reason += "; objects stay behind on claim " + record.LiveClaim()

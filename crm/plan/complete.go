@@ -10,7 +10,7 @@ func Complete(r model.Revision, project string, candidates ...model.Class) (mode
 		return r, true
 	}
 	for _, class := range candidates {
-		in := Input{Deployment: r.Deployment, Before: &r}
+		in := Input{Deployment: r.Deployment, LastRevision: &r}
 		d := &in.Deployment
 		d.Project, d.NFRRequirements = project, d.NFRRequirements.Fractions()
 		d.Functions = nil // so that reword can infer the order of bindings, which older revisions lack

@@ -39,7 +39,7 @@ func TestARollbackRestoresTheUnits(t *testing.T) {
 		next := in
 		next.Package = pkg
 		rejected := wholeRevision(next, mustMake(t, next))
-		next.Deployment, next.Before = revision.Restore(&in.Deployment), &rejected
+		next.Deployment, next.LastRevision = revision.Restore(&in.Deployment), &rejected
 		if back := mustMake(t, next); back.Template != good.Template || !maps.Equal(unitIDs(back), unitIDs(good)) {
 			t.Errorf("%s: got units %v, want %v", name, unitIDs(back), unitIDs(good))
 		}
@@ -51,7 +51,7 @@ func TestCompleteNeverGuesses(t *testing.T) {
 	in := input(cart("a"), named("a")...)
 	in.Package, in.Deployment.Project = withMethods("F", "add", "pay"), "shop"
 	in.Package.Functions[0].Secrets = []string{"db"}
-	in.Clusters[0].Undetected = true
+	in.Clusters[0].AccessUndetected = true
 	old := wholeRevision(in, mustMake(t, in))
 	old.Class, old.Deployment.Project = nil, ""
 	changed, reordered := withMethods("F", "add").Classes[0], withMethods("F", "pay", "add").Classes[0]
@@ -76,11 +76,11 @@ func TestAMethodWithoutAFunction(t *testing.T) {
 	in.Package = withMethods("G", "add")
 	first := mustMake(t, in)
 	contains(t, first.MethodsWarning(), "none of them serves add")
-	in.Before = &served
+	in.LastRevision = &served
 	_, _ = fails(t, in, ReasonFunctionNotFound)
 
 	unserved := wholeRevision(in, first)
-	in.Before = &unserved
+	in.LastRevision = &unserved
 	mustMake(t, in)
 	unserved.Class = nil // as release 0.9 stored it
 	if upgraded := mustMake(t, in); !maps.Equal(unitIDs(upgraded), unitIDs(first)) {

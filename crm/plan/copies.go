@@ -9,17 +9,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// CopyingShards is the type of shards that copy their objects to each other across clusters. It is
-// the default for deployments. Data grids of other types never copy, or at least not to a data grid
-// that replaces another.
-const CopyingShards = "mst"
+// ReplicatingShardType is the shard type with which data grids copy their objects to each other across clusters. It is
+// the default for deployments. Data grids of other types never copy, or at least not to a data grid that replaces
+// another.
+const ReplicatingShardType = "mst"
 
-// ownShardsOnly is the type of shards that keep their objects to themselves.
+// ownShardsOnly is the shard type with which a data grid does not replicate its objects.
 const ownShardsOnly = "none"
 
-// Copies reports whether the data grids of a unit's deployment copy objects to each other.
-func Copies(unit *model.DeploymentUnit) bool {
-	return unit.ODGM != nil && unit.ODGM.ShardType != nil && *unit.ODGM.ShardType == CopyingShards
+// ReplicatesObjects reports whether the data grids of a unit's deployment copy objects to each other.
+func ReplicatesObjects(unit *model.DeploymentUnit) bool {
+	return unit.ODGM != nil && unit.ODGM.ShardType != nil && *unit.ODGM.ShardType == ReplicatingShardType
 }
 
 // carries reports whether a unit that is no longer wanted in its cluster can leave without losing
@@ -27,7 +27,7 @@ func Copies(unit *model.DeploymentUnit) bool {
 // both sides. It does not work within one cluster: gateways would keep calling the deleted data
 // grid.
 func (p *Plan) carries(record *model.UnitStatus, capabilities func(string) Capabilities) bool {
-	if !record.Copies || !capabilities(record.Cluster).Seen() {
+	if !record.Copies || !capabilities(record.Cluster).HasKubernetesAccess() {
 		return false
 	}
 	heirs := false
@@ -36,14 +36,14 @@ func (p *Plan) carries(record *model.UnitStatus, capabilities func(string) Capab
 		if unit.TargetCluster == record.Cluster {
 			return false
 		}
-		heirs = heirs || Copies(unit) && capabilities(unit.TargetCluster).Seen()
+		heirs = heirs || ReplicatesObjects(unit) && capabilities(unit.TargetCluster).HasKubernetesAccess()
 	}
 	return heirs
 }
 
-// ObjectPlaces returns the minimum number of data grids that hold each object of a plan, if only
-// the data grids in some clusters hold any.
-func (p *Plan) ObjectPlaces(holds func(cluster string) bool) uint32 {
+// MinObjectCopies returns how many data grids hold a copy of the plan's least replicated objects, but at least 1. It
+// counts only the data grids in the clusters for which holds returns true.
+func (p *Plan) MinObjectCopies(holds func(cluster string) bool) uint32 {
 	if len(p.Units) == 0 || p.Units[0].ODGM == nil {
 		return 1
 	}
@@ -89,17 +89,17 @@ func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 		grid.ReplicaCount = new(uint32(len(rows[0].Replica)))
 		break // the number is the same for all collections
 	}
-	if Copies(&unit) {
+	if ReplicatesObjects(&unit) {
 		grid.CollectionAssignments = ownShards(grid.CollectionAssignments, p.owners())
 	}
 	unit.ODGM = &grid
 	return unit
 }
 
-// owners returns the high bits of each node's shard ids: a hash of its unit's id.
+// owners maps each data grid node to the high bits of its shard ids, which are a hash of its unit's id.
 func (p *Plan) owners() map[uint64]uint64 {
 	owners := map[uint64]uint64{}
-	for _, unit := range slices.Concat(p.Vacant, p.Units) {
+	for _, unit := range slices.Concat(p.VacantUnits, p.Units) {
 		if unit.ODGM == nil {
 			continue
 		}
@@ -128,8 +128,8 @@ func ownShards(assignments map[string][]model.ShardAssignment, owners map[uint64
 	return own
 }
 
-// ownRows returns the partitions that a unit's data grid holds, by collection. A data grid that
-// copies does not need to know the partitions of the others.
+// ownRows returns the partitions that a unit's data grid holds, by collection. A data grid that replicates its objects
+// does not need to know the partitions of the other data grids.
 func ownRows(unit *model.DeploymentUnit) map[string][]int {
 	held := map[string][]int{}
 	nodes := unit.ODGM.EnvNodeIDs[unit.TargetCluster]

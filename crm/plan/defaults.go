@@ -6,8 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A deployment with model.DeploymentDefaults.Safe keeps its objects unless its documents say otherwise. Its first plan
-// decides whether a class that leaves out state_spec.persistent gets a volume, and later plans follow the record.
+// A deployment with model.DeploymentDefaults.Safe gets defaults that protect its objects, unless its documents say
+// otherwise. Its first plan decides whether a class that does not set state_spec.persistent gets a volume. Later plans
+// follow that recorded decision.
 
 // decidesVolume reports whether the next plan of a deployment decides its Defaults.Volume.
 func decidesVolume(d *model.Deployment) bool { return d.Defaults.Safe && NeverPlaced(d) }
@@ -17,8 +18,8 @@ func asksForVolume(d *model.Deployment, class model.Class) bool {
 	return class.PersistentOr(d.ODGM != nil && d.ODGM.Volume != nil)
 }
 
-// MayGetVolume reports whether a new deployment gets a volume by default, if its clusters are suitable. A default never
-// overrides what the user has written, such as failover or shards that copy.
+// MayGetVolume reports whether a new deployment gets a volume by default, if its clusters are suitable. The default
+// never overrides a conflicting setting of the user, such as failover or a shard type that replicates.
 func MayGetVolume(d *model.Deployment, class model.Class) bool {
 	if !d.Defaults.Safe || !class.LeavesOutPersistent() || !HasObjects(d, class) {
 		return false
@@ -27,13 +28,15 @@ func MayGetVolume(d *model.Deployment, class model.Class) bool {
 	return !failsOver && (d.Everywhere() || !asksForCopies(d)) && volumeObstacle(d, class) == ""
 }
 
-// asksForCopies reports whether a deployment has settings that a data grid on a volume can't follow.
+// asksForCopies reports whether a deployment asks for replication, by its shard type or its replica count. A data grid
+// on a volume does not replicate.
 func asksForCopies(d *model.Deployment) bool {
 	return d.ODGM != nil && (valueOr(d.ODGM.ShardType, ownShardsOnly) != ownShardsOnly || valueOr(d.ODGM.ReplicaCount, 1) > 1)
 }
 
-// makeFirst makes the plan that decides Defaults.Volume, for a deployment that does not run everywhere. The default
-// starts from the plan in memory, so that it never lowers the number of clusters.
+// makeFirst makes the first plan of a deployment that does not run everywhere, and so decides Defaults.Volume. Unless
+// the user asks for a volume, it first plans with the objects in memory, and uses a volume only if that plan needs a
+// single cluster. So the default volume never lowers the number of clusters.
 func makeFirst(in Input, class model.Class) (Plan, error) {
 	in.Deployment.Defaults.Volume = false
 	byDefault := !asksForVolume(&in.Deployment, class)
@@ -43,8 +46,8 @@ func makeFirst(in Input, class model.Class) (Plan, error) {
 			return p, err
 		}
 		c := in.cluster(p.Units[0].TargetCluster)
-		p.VolumeUndecided = c.Undetected && in.Forecast
-		if hasNoVolumes := !c.Undetected && !c.Capabilities.Platform && !c.Capabilities.Seen(); p.VolumeUndecided || hasNoVolumes {
+		p.VolumeUndecided = c.AccessUndetected && in.PreviewOnly
+		if hasNoVolumes := !c.AccessUndetected && !c.Capabilities.Platform && !c.Capabilities.HasKubernetesAccess(); p.VolumeUndecided || hasNoVolumes {
 			return p, nil
 		}
 	}
@@ -64,30 +67,32 @@ func (p *Plan) needsOneCluster(d *model.Deployment) bool {
 	return isNamed || isFixed || !lacksAvailability
 }
 
-// sitesGetVolumes decides Defaults.Volume for a deployment that runs everywhere. Only the platform has volumes, so a
-// fleet of other CRMs gets none by default. isKnown is false until some site has shown which kind it is.
+// sitesGetVolumes decides Defaults.Volume for a deployment that runs everywhere. Only the platform's CRM supports
+// volumes, so sites with other CRMs get none by default. isKnown is false until the kind of CRM is known for some site.
 func (w *work) sitesGetVolumes(sites []int, class model.Class) (gets, isKnown bool) {
 	if asks := asksForVolume(w.d, class); asks || len(sites) == 0 || !MayGetVolume(w.d, class) {
 		return asks, true
 	}
 	for _, site := range sites {
-		if c := &w.clusters[site]; !c.Undetected {
+		if c := &w.clusters[site]; !c.AccessUndetected {
 			gets, isKnown = gets || c.Capabilities.Platform, true
 		}
 	}
 	return gets, isKnown
 }
 
-// awaitVolumeFacts is the error of a first plan that can't know yet whether a cluster has volumes. Memory is final, so it waits.
+// awaitVolumeFacts returns the error for a first plan that can't know yet whether a cluster supports volumes. The plan
+// must wait, because a deployment that starts in memory never gets a volume later.
 func awaitVolumeFacts(cluster string) error {
 	return Errorf(model.ReasonAwaitingProbes, "a class with objects waits for the first answer of cluster %s and of its Kubernetes, to know whether it has volumes", cluster)
 }
 
-// oneCore gives a data grid a single thread.
+// oneCore is the CPU limit with which a data grid uses a single thread.
 const oneCore model.Quantity = "1"
 
-// limitOverlap keeps the calls of a module from overlapping, because two calls to one object then lose updates. Data
-// grids that copy lose them anyway, so they keep their threads.
+// limitOverlap sets a default CPU limit of one core, so that the data grid runs one call of a module at a time.
+// Concurrent calls to one object would lose updates. Data grids that replicate get no such limit, because they can lose
+// updates anyway.
 func (w *work) limitOverlap(grid *model.UnitODGM, class model.Class, functions []model.FunctionDeploymentSpec) {
 	if !w.d.Defaults.Safe || grid.CPULimit != nil || valueOr(grid.ShardType, "") != ownShardsOnly {
 		return

@@ -38,7 +38,7 @@ func TestWhoGetsAVolume(t *testing.T) {
 		"every site":               {[]string{"a", "b"}, []func(*Input){everywhere}, "volume"},
 		"no site with volumes":     {[]string{"other"}, []func(*Input){everywhere}, "memory"},
 		"no site has answered":     {[]string{"new"}, []func(*Input){everywhere}, model.ReasonAwaitingProbes},
-		"a forecast does not wait": {[]string{"new"}, []func(*Input){func(in *Input) { in.Forecast = true }}, "memory"},
+		"a forecast does not wait": {[]string{"new"}, []func(*Input){func(in *Input) { in.PreviewOnly = true }}, "memory"},
 		"two clusters":             {[]string{"a", "b"}, nil, "memory"},
 		"availability needs two": {nil, []func(*Input){func(in *Input) {
 			in.Deployment.NFRRequirements.Availability, in.Clusters = new(0.999), in.Clusters[:2]

@@ -16,9 +16,9 @@ type demand struct {
 	availability float64
 	quorum       bool
 	// fixed is the requested number of clusters; 0 means as many as the availability needs.
-	fixed int
-	most  int
-	notes []string
+	fixed       int
+	maxClusters int
+	notes       []string
 }
 
 // withDefaults fills in what a policy leaves out.
@@ -44,17 +44,17 @@ func isStrong(class model.Class) bool {
 }
 
 func newDemand(d *model.Deployment, class model.Class, policy Policy) demand {
-	want := demand{availability: policy.Availability, most: policy.MaxClusters}
+	want := demand{availability: policy.Availability, maxClusters: policy.MaxClusters}
 	if asked := d.NFRRequirements.Availability; asked != nil && within01(*asked) {
 		want.availability = *asked
 	}
-	want.availability = min(want.availability, mostAvailability)
+	want.availability = min(want.availability, maxAvailability)
 	want.quorum = isStrong(class)
 	if d.Placement != nil && d.Placement.Clusters != nil {
 		asked := max(1, int(*d.Placement.Clusters))
-		want.fixed = min(asked, want.most)
-		if asked > want.most {
-			want.note("placement.clusters %d is limited to %d", asked, want.most)
+		want.fixed = min(asked, want.maxClusters)
+		if asked > want.maxClusters {
+			want.note("placement.clusters %d is limited to %d", asked, want.maxClusters)
 		}
 		if want.quorum && want.fixed < 3 {
 			want.note("strong consistency needs 3 clusters to survive the loss of one; placement.clusters is %d", want.fixed)
@@ -70,13 +70,13 @@ func (w *demand) note(format string, args ...any) {
 // limit caps a number of clusters. With a quorum the limit is odd, because an even number is no
 // better than one less.
 func (w *demand) limit(clusters int) int {
-	if clusters <= w.most {
+	if clusters <= w.maxClusters {
 		return clusters
 	}
-	if w.quorum && w.most > 1 && w.most%2 == 0 {
-		return w.most - 1
+	if w.quorum && w.maxClusters > 1 && w.maxClusters%2 == 0 {
+		return w.maxClusters - 1
 	}
-	return w.most
+	return w.maxClusters
 }
 
 // number returns how many clusters are needed: the length of the shortest prefix of availabilities
@@ -84,7 +84,7 @@ func (w *demand) limit(clusters int) int {
 // needs an odd number, at least 3.
 func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 	sum := newReliability(w.quorum)
-	for i, p := range availabilities[:min(len(availabilities), w.most)] {
+	for i, p := range availabilities[:min(len(availabilities), w.maxClusters)] {
 		sum.add(p)
 		if w.quorum && (i < 2 || i%2 != 0) {
 			continue // for a quorum, an even number is worse than one less
@@ -95,7 +95,7 @@ func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 		}
 	}
 	if !met {
-		clusters = max(1, min(len(availabilities), w.most))
+		clusters = max(1, min(len(availabilities), w.maxClusters))
 	}
 	if w.quorum {
 		clusters = majority(clusters)
@@ -103,9 +103,9 @@ func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 	return w.limit(clusters), met
 }
 
-// digest identifies the inputs that must be remembered for a group's places: the environment, the
-// inputs for the number of clusters, and the requirements that other deployments can break. It
-// returns "" if there are none.
+// digest returns a hash of the criteria by which a group's clusters are selected: the environment, the settings that
+// determine the number of clusters, and the required affinity terms. It is recorded with each selected cluster, so that
+// a later plan notices a change of the criteria. It returns "" if there are none.
 func (w *demand) digest(group, terms string) string {
 	sizing := ""
 	if w.fixed == 0 {

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Everywhere reports whether the plan is for placement.everywhere. Its units are then sorted by cluster, and
-// it has no places.
-func (p *Plan) Everywhere() bool { return p.Selection != "" }
+// Everywhere reports whether the plan is for placement.everywhere. Its units are then sorted by cluster, and Placed is
+// empty.
+func (p *Plan) Everywhere() bool { return p.SiteSelection != "" }
 
 // UnitIn returns the planned unit of a cluster, or nil.
 func (p *Plan) UnitIn(cluster string) *model.DeploymentUnit {
@@ -26,33 +26,36 @@ func (p *Plan) UnitIn(cluster string) *model.DeploymentUnit {
 	return &p.Units[at]
 }
 
-// leavesAlone reports whether a site is out of the plan because the site has changed, not the deployment.
+// leavesAlone reports whether a site is out of the plan because the site has changed, for example its labels, and not
+// because the deployment's selector has.
 func (p *Plan) leavesAlone(cluster string) bool {
-	return p.Everywhere() && !p.Reselects && p.UnitIn(cluster) == nil
+	return p.Everywhere() && !p.SelectionChanged && p.UnitIn(cluster) == nil
 }
 
-// ChangeWaits reports whether a change of the deployment waits because of objects. A site that leaves by
-// itself holds up no change.
-func (p *Plan) ChangeWaits() bool {
-	return slices.ContainsFunc(p.Stakes, func(s Stake) bool { return !p.leavesAlone(s.Cluster) })
+// ChangeWouldLoseObjects reports whether a change of the deployment must wait because it would lose objects. A site
+// that drops out because of its own labels or state does not count.
+func (p *Plan) ChangeWouldLoseObjects() bool {
+	return slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return !p.leavesAlone(s.Cluster) })
 }
 
-// HoldsElsewhere reports whether a change of the deployment waits for the objects of a cluster that it no longer
-// selects. A cluster that the deployment had to leave is no such case.
-func (p *Plan) HoldsElsewhere() bool {
-	return slices.ContainsFunc(p.Stakes, func(s Stake) bool {
+// WaitsForDeselectedCluster reports whether a change of the deployment waits because it would lose the objects in a
+// cluster that it no longer selects. A cluster that the deployment had to leave, after a drain or a failover, does not
+// count.
+func (p *Plan) WaitsForDeselectedCluster() bool {
+	return slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool {
 		avoided := slices.ContainsFunc(p.Avoided, func(a model.AvoidedCluster) bool { return a.Cluster == s.Cluster })
 		return p.UnitIn(s.Cluster) == nil && !p.leavesAlone(s.Cluster) && !avoided
 	})
 }
 
-// HoldsAll reports whether no cluster may get a new unit until a user allows the loss of objects. The new unit
-// would begin on an empty volume, or the selector may be mistyped.
-func (p *Plan) HoldsAll() bool {
+// BlocksAllNewUnits reports whether no cluster may get a new unit until a user allows the loss of objects. That is the
+// case if the new unit would start on an empty volume. It is also the case if a changed selector drops sites with
+// objects, because the selector may be mistyped.
+func (p *Plan) BlocksAllNewUnits() bool {
 	if p.Everywhere() {
 		return p.DropsSites
 	}
-	_, held := p.VolumeStake()
+	_, held := p.VolumeAtStake()
 	return held
 }
 
@@ -75,15 +78,15 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	defer w.release()
 	w.secrets = len(secretsOf(d, functions)) > 0
 	present := map[string]bool{}
-	for i := range in.Have {
-		present[in.Have[i].Cluster] = true
+	for i := range in.RecordedUnits {
+		present[in.RecordedUnits[i].Cluster] = true
 	}
-	p := Plan{Selection: selectionOf(d)}
-	p.Reselects = p.Selection != d.SiteSelection
+	p := Plan{SiteSelection: selectionOf(d)}
+	p.SelectionChanged = p.SiteSelection != d.SiteSelection
 	sites := w.matchingSites(present, &p)
 	if isFirst {
 		gets, isKnown := w.sitesGetVolumes(sites, class)
-		if !isKnown && !in.Forecast {
+		if !isKnown && !in.PreviewOnly {
 			return Plan{}, awaitVolumeFacts(w.clusters[sites[0]].Name)
 		}
 		w.onVolume, d.Defaults.Volume, p.VolumeUndecided = gets, gets, !isKnown
@@ -92,8 +95,10 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	slices.Sort(p.Requirements.Notes)
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
-		// The last site may leave, so an empty plan is a plan. But a typo must not stop a class without objects either.
-		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.Reselects && !HasObjects(d, class) {
+		// An empty plan is valid, because the last site may stop matching. It is an error if no site has a unit yet. It
+		// is also an error if a changed selector would stop a class without objects, because nothing else protects such
+		// a class from a typo.
+		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.SelectionChanged && !HasObjects(d, class) {
 			return Plan{Verdicts: p.Verdicts}, Errorf(ReasonNoFit, "%s", p.Shortfall)
 		}
 	}
@@ -113,7 +118,7 @@ func (w *work) buildSites(sites []int, class model.Class, functions []model.Func
 		w.places = append(w.places[:0], selection{cluster: site, was: -1, from: -1})
 		w.assignNodeIDs()
 		units, _, least, notes := w.buildUnits(class, functions)
-		p.Units, p.Undetected = append(p.Units, units...), append(p.Undetected, w.undetected()...)
+		p.Units, p.AccessUndetected = append(p.Units, units...), append(p.AccessUndetected, w.undetected()...)
 		p.Requirements.MinScale, p.Requirements.Notes = least, append(p.Requirements.Notes, notes...)
 	}
 }
@@ -131,7 +136,8 @@ func refuseEverywhere(in *Input, class model.Class, onVolume bool) error {
 	return nil
 }
 
-// selectionOf returns a digest of the settings that can remove a site.
+// selectionOf returns a digest of the deployment's settings that decide which sites match: the label selector, the
+// label requirements, target_envs and available_envs.
 func selectionOf(d *model.Deployment) string {
 	return shortHash(sha256.Sum256(encode(struct {
 		Labels    model.Placement
@@ -140,8 +146,9 @@ func selectionOf(d *model.Deployment) string {
 	}{model.Placement{Selector: d.Placement.Selector, Requirements: d.Placement.Requirements}, d.TargetEnvs, d.AvailableEnvs}, d.Key)))
 }
 
-// matchingSites returns the clusters that get a unit, and adds the verdicts to p. present are the clusters that
-// have one: a cordon, a full cluster and affinity only keep new units out.
+// matchingSites returns the clusters that get a unit, and adds the verdicts to p. present holds the clusters that
+// already have a unit. They keep it despite a cordon, a lack of capacity or an affinity term, which only keep new units
+// out.
 func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 	w.readTargets() // a target that is unknown may join later
 	available := w.available()
@@ -153,7 +160,7 @@ func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 		v := model.ClusterVerdict{Cluster: w.clusters[i].Name}
 		_, offered := slices.BinarySearch(available, i)
 		if offered && w.candidate(i) && reason != fits && w.rejectPlaced(i, &model.PlacedCluster{}, "") == fits {
-			p.KeptOut = append(p.KeptOut, v.Cluster)
+			p.ExcludedSites = append(p.ExcludedSites, v.Cluster)
 		}
 		switch {
 		case offered && w.candidate(i) && reason == fits:
@@ -173,15 +180,15 @@ func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 	return sites
 }
 
-// sitesDigest identifies what the plan asks of each site, whichever sites there are.
+// sitesDigest returns a digest of what the plan runs at each site. It does not depend on which sites exist.
 func (p *Plan) sitesDigest() string {
-	return shortHash(sha256.Sum256(encode([]any{p.Template, p.Selection, p.Volume()}, p.Deployment)))
+	return shortHash(sha256.Sum256(encode([]any{p.Template, p.SiteSelection, p.Volume()}, p.Deployment)))
 }
 
-// siteWays is Ways for a plan that runs everywhere.
-func (p *Plan) siteWays(lose string) (ways []string) {
+// siteLossOptions does the work of ObjectLossOptions for a plan that runs everywhere.
+func (p *Plan) siteLossOptions(lose string) (ways []string) {
 	switch {
-	case !p.ChangeWaits():
+	case !p.ChangeWouldLoseObjects():
 		ways = append(ways, "keep the objects: give the site its labels back, or end its drain")
 	case lose == "":
 		ways = append(ways, "drop the change: apply the previous file again")

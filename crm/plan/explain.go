@@ -53,8 +53,8 @@ func (w *work) whyGone(s *state) []string {
 	return []string{"not registered"}
 }
 
-// settledScopes measures the scope of each group, for clusters that were not
-// compared because nothing was to be picked.
+// settledScopes returns the spread counts of each group for the finished selection. They are needed to score clusters
+// that were never compared, because no cluster had to be picked.
 func (w *work) settledScopes() []scope {
 	scopes := make([]scope, len(w.groups))
 	for g := range w.groups {
@@ -158,7 +158,7 @@ func (w *work) whyNot(i int, scopes []scope) (float64, []string) {
 // say returns text as a list with a single reason.
 func (w *work) say(text []byte) []string { return w.words.only(w.words.keep(text)) }
 
-// candidate reports whether a cluster is one of the candidates.
+// candidate reports whether the deployment's targets include a cluster, by name or as a member of a group.
 func (w *work) candidate(i int) bool {
 	if w.states[i].named {
 		return true

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// appendLabels appends the label that excludes a cluster. It picks the first in key order, so that
-// the text is stable.
+// appendLabels appends a description of the label that excludes a cluster. It picks the first label in key order, so
+// that the text is stable.
 func (w *work) appendLabels(dst []byte, c *Cluster) []byte {
 	key, found := "", false
 	for asked, value := range w.d.Placement.Selector {
@@ -39,7 +39,7 @@ func appendLabel(dst []byte, c *Cluster, key string) []byte {
 	return append(append(dst, "no "...), key...)
 }
 
-// appendTerm appends the required term that excludes a cluster.
+// appendTerm appends a description of the required affinity term that excludes a cluster.
 func (w *work) appendTerm(dst []byte, c *Cluster) []byte {
 	for k := range w.terms {
 		t := &w.terms[k]
@@ -54,7 +54,7 @@ func (w *work) appendTerm(dst []byte, c *Cluster) []byte {
 	return append(dst, "its neighbours"...)
 }
 
-// appendSpread appends the required spread that excludes a cluster.
+// appendSpread appends a description of the required spread constraint that excludes a cluster.
 func (w *work) appendSpread(dst []byte, i int) []byte {
 	for k := range w.spread {
 		s := &w.spread[k]
@@ -78,8 +78,8 @@ func (w *work) comparison(i int, s *scope) string {
 	return string(w.appendComparison(nil, i, s))
 }
 
-// appendComparison appends a comparison to dst. It runs for every cluster that was not chosen, so
-// it avoids the cost of fmt.
+// appendComparison appends the text of comparison to dst. It runs for every cluster that was not chosen, so it avoids
+// the cost of fmt.
 func (w *work) appendComparison(dst []byte, i int, s *scope) []byte {
 	c := &w.clusters[i]
 	dst = strconv.AppendInt(append(dst, "load "...), int64(c.Units), 10)

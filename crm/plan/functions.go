@@ -36,18 +36,19 @@ func resolveFunctions(d *model.Deployment, p *model.Package, class model.Class) 
 	return functions, nil
 }
 
-// refuseLostFunctions refuses a change after which a method has no function, if all methods had one. A
-// deployment may always have listed only some functions of its class, and its units must stay.
+// refuseLostFunctions returns an error if a change leaves a method without a function, although all methods had one
+// before. It accepts a deployment that has always listed only some functions of its class, because that deployment's
+// units must keep running.
 func (in *Input) refuseLostFunctions(class model.Class) error {
 	d := &in.Deployment
-	if in.Before == nil || len(d.Functions) == 0 {
+	if in.LastRevision == nil || len(d.Functions) == 0 {
 		return nil
 	}
 	lost := class.MethodsWithout(d.Functions)
 	if len(lost) == 0 {
 		return nil
 	}
-	before, known := Complete(*in.Before, d.Project, class)
+	before, known := Complete(*in.LastRevision, d.Project, class)
 	if !known || len(before.Class.MethodsWithout(before.Deployment.Functions)) > 0 {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GridOf returns a digest of the settings of a unit's data grid: everything that CRMs put into its
+// GridDigestOf returns a digest of the settings of a unit's data grid: everything that CRMs put into its
 // environment. A different environment means a new process, so a unit can be changed in place only
 // if the digest stays the same.
 //
@@ -19,7 +19,7 @@ import (
 // Besides the grid's own settings, the digest covers the functions that it calls: the position of
 // each, and the address and fuel of its module. The URLs of their services follow from these. Their
 // images, variables and resources are not included.
-func GridOf(unit model.DeploymentUnit) string {
+func GridDigestOf(unit model.DeploymentUnit) string {
 	type function struct {
 		Key, Module string
 		Fuel        *uint64 `json:",omitempty"`
@@ -36,7 +36,7 @@ func GridOf(unit model.DeploymentUnit) string {
 	content.SyncsPeriodically = unit.Volume.Sync() == model.SyncPeriodic // the guard reads that only at its start
 	if unit.ODGM != nil {
 		grid := *unit.ODGM
-		if Copies(&unit) {
+		if ReplicatesObjects(&unit) {
 			content.Rows, content.Nodes = ownRows(&unit), slices.Clone(grid.EnvNodeIDs[unit.TargetCluster])
 			grid.CollectionAssignments, grid.ReplicaCount = nil, nil
 		} else {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// settleGroup decides which places of a group stay, and how many places it needs. A cluster that is
+// settleGroup decides how many clusters a group needs, and which of its current clusters stay. A cluster that is
 // already selected for another target counts too.
 func (w *work) settleGroup(g *group) {
 	standing := w.sortPlaces(g)
@@ -31,7 +31,7 @@ func (w *work) settleGroup(g *group) {
 	}
 	for _, at := range standing {
 		i := w.find(w.d.PlacedOn[at].Cluster)
-		p := selection{cluster: i, why: whyKept, was: at, from: -1, wish: g.wish}
+		p := selection{cluster: i, why: whyKept, was: at, from: -1, criteria: g.criteria}
 		if w.isStanding(g, at) {
 			p.standsFor = g.environment
 		}
@@ -45,12 +45,14 @@ func (w *work) settleGroup(g *group) {
 
 func (w *work) placedIn(at int) *Cluster { return &w.clusters[w.find(w.d.PlacedOn[at].Cluster)] }
 
-// isStanding reports whether a place stands in for members of a group.
+// isStanding reports whether PlacedOn[at] is a stand-in for a group's environment: a cluster outside the environment
+// that is used in place of a member.
 func (w *work) isStanding(g *group, at int) bool {
 	return g.environment != "" && w.d.PlacedOn[at].For == g.environment && !g.has(w.find(w.d.PlacedOn[at].Cluster))
 }
 
-// sortPlaces splits the places of a group into those that may stay, those to leave, and stand-ins.
+// sortPlaces classifies a group's entries in PlacedOn. It returns those that may stay. It adds those that must be left
+// to g.leaving, and the stand-ins that may fail back to g.standing.
 func (w *work) sortPlaces(g *group) (staying []int) {
 	for at := range w.d.PlacedOn {
 		record := &w.d.PlacedOn[at]
@@ -59,10 +61,11 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 			continue
 		}
 		standing := w.isStanding(g, at)
-		switch reason := w.rejectPlaced(i, record, g.wish); {
+		switch reason := w.rejectPlaced(i, record, g.criteria); {
 		case reason == rejectedAbsent:
-			// It is no longer known which environments the cluster belonged to.
-			if standing || record.For == "" && (g.environment == "" || record.Wish == g.wish) {
+			// The cluster is not registered, so its environments are unknown. Use the recorded digest of the criteria
+			// to tell whether it belonged to this group.
+			if standing || record.For == "" && (g.environment == "" || record.Wish == g.criteria) {
 				g.leaving = append(g.leaving, at)
 			}
 		case !standing && (!g.has(i) || w.belongsElsewhere(g, record.For)):
@@ -90,7 +93,8 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 	return staying
 }
 
-// belongsElsewhere reports whether a place stands in for another target that still exists.
+// belongsElsewhere reports whether standsFor, the target that a place stands in for, is a current target other than the
+// group g.
 func (w *work) belongsElsewhere(g *group, standsFor string) bool {
 	return standsFor != "" && standsFor != g.environment &&
 		(slices.ContainsFunc(w.named, func(t target) bool { return t.name == standsFor }) ||
@@ -108,13 +112,13 @@ func (w *work) number(g *group, staying []int) {
 	same := false
 	for at := range w.d.PlacedOn {
 		record := &w.d.PlacedOn[at]
-		if record.Wish == g.wish && record.Needed > 0 {
+		if record.Wish == g.criteria && record.Needed > 0 {
 			g.number, g.decided = w.want.limit(int(record.Needed)), true
 			return
 		}
 		// If another group's recorded digest still matches, the desired state is unchanged for this
 		// group too.
-		same = same || slices.ContainsFunc(w.groups, func(other group) bool { return other.wish == record.Wish })
+		same = same || slices.ContainsFunc(w.groups, func(other group) bool { return other.criteria == record.Wish })
 	}
 	availabilities := w.memory.availabilities[:0]
 	for _, i := range g.members {
@@ -171,20 +175,21 @@ func (w *work) present(g *group) int {
 	return count
 }
 
-// counts reports whether a place counts toward a group. A named target that is being left does not.
+// counts reports whether a selected cluster counts toward the number that a group needs. A named target that the
+// deployment should leave does not count.
 func (w *work) counts(g *group, p selection) bool {
 	switch {
 	case p.standsFor != "":
 		return p.standsFor == g.environment
 	case w.isVacant(&p):
-		return p.wish == g.wish
+		return p.criteria == g.criteria
 	}
 	toLeave := w.states[p.cluster].named && (p.why == whyStranded || p.why == whyLastResort)
 	return !toLeave && g.has(p.cluster)
 }
 
-// fill picks new places for a group: one for each missing place, and one for each stand-in if the
-// members have recovered.
+// fill picks new clusters for a group until it has the number that it needs. It also replaces stand-ins, but only with
+// healthy members.
 func (w *work) fill(g *group) {
 	for {
 		open := g.number - w.count(g)
@@ -203,7 +208,7 @@ func (w *work) fill(g *group) {
 		if i < 0 {
 			return
 		}
-		p := selection{cluster: i, why: whyPicked, was: -1, from: w.predecessor(g), wish: g.wish, detail: w.compared(i, g.scope)}
+		p := selection{cluster: i, why: whyPicked, was: -1, from: w.predecessor(g), criteria: g.criteria, detail: w.compared(i, g.scope)}
 		if onlyHealthy {
 			p.why = whyFailback
 		}
@@ -212,7 +217,8 @@ func (w *work) fill(g *group) {
 	}
 }
 
-// predecessor returns the place that a group's next place takes over, or -1 for none.
+// predecessor returns the index into PlacedOn of the place that the group's next new cluster replaces, or -1 for none.
+// It removes that place from g.leaving or g.standing.
 func (w *work) predecessor(g *group) int {
 	from := -1
 	switch {
@@ -256,7 +262,7 @@ func (w *work) keepGroup(g *group) {
 
 func (w *work) takeStanding(g *group, at int) {
 	i := w.find(w.d.PlacedOn[at].Cluster)
-	w.take(selection{cluster: i, why: whyKept, was: at, from: -1, standsFor: g.environment, wish: g.wish})
+	w.take(selection{cluster: i, why: whyKept, was: at, from: -1, standsFor: g.environment, criteria: g.criteria})
 }
 
 func (w *work) takeBackup(g *group) bool {
@@ -264,7 +270,7 @@ func (w *work) takeBackup(g *group) bool {
 	if i < 0 {
 		return false
 	}
-	p := selection{cluster: i, why: whyStandIn, was: -1, from: -1, wish: g.wish}
+	p := selection{cluster: i, why: whyStandIn, was: -1, from: -1, criteria: g.criteria}
 	if !g.has(i) {
 		p.standsFor = g.environment
 	}
@@ -280,19 +286,20 @@ func (w *work) takeBackup(g *group) bool {
 	return true
 }
 
-// strandLast keeps the place that is least urgent to leave.
+// strandLast keeps the last place of g.leaving, which is the least urgent to leave, because no other cluster can
+// replace it.
 func (w *work) strandLast(g *group) {
 	at := g.leaving[len(g.leaving)-1]
 	g.leaving = g.leaving[:len(g.leaving)-1]
 	record := &w.d.PlacedOn[at]
 	i := w.find(record.Cluster)
-	p := selection{cluster: i, was: at, from: -1, wish: g.wish}
+	p := selection{cluster: i, was: at, from: -1, criteria: g.criteria}
 	if w.isStanding(g, at) {
 		p.standsFor = g.environment
 	}
 	if w.isGone(at) {
-		w.keepOpen(at, p.standsFor, g.wish)
+		w.keepOpen(at, p.standsFor, g.criteria)
 		return
 	}
-	w.strand(p, w.rejectPlaced(i, record, g.wish))
+	w.strand(p, w.rejectPlaced(i, record, g.criteria))
 }

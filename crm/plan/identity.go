@@ -76,11 +76,10 @@ func encode(v any, deployment string) []byte {
 	return content
 }
 
-// unitID derives a unit's id from its content: the same content always gives the same id, and
-// different content a different id. common is the hashCommon of the plan's units. The unit's own
-// fields are added here, so that a plan for many clusters encodes the common part only once.
-// differs is a digest of how the unit's functions differ from the common ones, or "" if they do
-// not.
+// unitID derives a unit's id from its content: the same content always gives the same id, and different content a
+// different id. common is the result of hashCommon for the plan's units. The unit's own fields are added here, so that
+// a plan for many clusters encodes the common part only once. differs is a digest of the unit's functions if they
+// differ from the common ones, and otherwise "".
 func unitID(common [sha256.Size]byte, unit model.DeploymentUnit, nodes []uint64, differs string) string {
 	content := fmt.Appendf(common[:], "%q %q %q %d", unit.TargetEnv, unit.TargetCluster, unit.SelectedTemplate, nodes)
 	sum := sha256.Sum256(append(content, differs...))

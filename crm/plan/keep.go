@@ -12,33 +12,33 @@ import (
 
 // Capabilities describes how the CRM of a cluster handles its units.
 type Capabilities struct {
-	// Platform means that the units' data grids hold their objects in memory, and that deploying an
-	// existing unit again never changes it.
+	// Platform means that the CRM is the OaaS platform's own. Its units have data grids that hold objects, and
+	// deploying an existing unit again never changes the unit.
 	Platform bool
-	// InPlace means that a unit's content can be changed while it keeps its id.
+	// InPlace means that what a unit runs can be changed without replacing the unit, so that it keeps its id.
 	InPlace bool
 }
 
-// Seen reports whether units and their data grids are visible in Kubernetes.
-func (m Capabilities) Seen() bool { return m.Platform && m.InPlace }
+// HasKubernetesAccess reports whether the cluster runs the platform's CRM, and we can observe its units and their data
+// grids through the Kubernetes API.
+func (m Capabilities) HasKubernetesAccess() bool { return m.Platform && m.InPlace }
 
-// Stake is a recorded unit that a plan would delete along with the objects in its data grid. The
-// unit stays, and its replacement waits, until a user allows the loss.
-type Stake struct {
+// UnitAtStake is a recorded unit that a plan would delete along with the objects in its data grid. The unit stays, and
+// its replacement waits, until a user allows the loss.
+type UnitAtStake struct {
 	Cluster, Unit string
-	// Way is an alternative to losing the objects, or "" if there is none.
-	Way string
-	// Claim holds the objects, and Why explains why the plan does not keep using it. Both are empty
-	// if the objects are in memory.
+	// Alternative tells the user how to make the change without losing the objects. It is "" if there is no way.
+	Alternative string
+	// Claim is the PersistentVolumeClaim that holds the objects, and Why explains why the plan does not keep using it.
+	// Both are empty if the objects are in memory.
 	Claim, Why string
 }
 
-// Keep matches a plan with the recorded units. A planned unit takes the id of a recorded unit that
-// has the same content, or that can be changed in place because its data grid stays the same. Units
-// whose deletion would lose objects are listed in the plan's Stakes, or in Leaving if other units
-// receive the objects first. Nothing is at stake for a unit that is Blocked. The given plan is not
-// modified.
-func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Capabilities) Plan {
+// MatchRecorded returns a copy of a plan that is matched with the recorded units in have. A planned unit takes the id
+// of a recorded unit that has the same content, or that can be changed in place because its data grid stays the same.
+// Units whose deletion would lose objects are listed in UnitsAtStake, or in AwaitingHandover if other units receive the
+// objects first. A unit whose replacement is Blocked is in neither list, because it stays anyway.
+func MatchRecorded(p Plan, have []model.UnitStatus, capabilities func(cluster string) Capabilities) Plan {
 	long := func(u model.DeploymentUnit) bool { return len(u.ID) > maxGridUnitID }
 	byCluster := func(a, b model.UnitStatus) int { return strings.Compare(a.Cluster, b.Cluster) }
 	if !slices.IsSortedFunc(have, byCluster) {
@@ -68,30 +68,30 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 			units[i].ID, units[i].StandsFor = id, unit.ID
 		}
 	}
-	p.Units, p.Stakes, p.Leaving = units, nil, nil
+	p.Units, p.UnitsAtStake, p.AwaitingHandover = units, nil, nil
 	for i := range have {
 		record := &have[i]
-		if id, selected := kept[record.Cluster]; selected && id == record.ID || record.Adoption != "" || p.Spares(record.Cluster) {
+		if id, selected := kept[record.Cluster]; selected && id == record.ID || record.Adoption != "" || p.LeavesUnchanged(record.Cluster) {
 			continue
 		}
 		switch {
 		case !capabilities(record.Cluster).Platform || !HoldsObjects(p, *record, capabilities(record.Cluster)):
 		case p.carries(record, capabilities):
-			p.Leaving = append(p.Leaving, Stake{Cluster: record.Cluster, Unit: record.ID})
-		case p.Allows(*record), p.TakesOver(record), record.Volume != nil && p.leavesAlone(record.Cluster):
+			p.AwaitingHandover = append(p.AwaitingHandover, UnitAtStake{Cluster: record.Cluster, Unit: record.ID})
+		case p.AllowsLossOf(*record), p.TakesOverVolume(record), record.Volume != nil && p.leavesAlone(record.Cluster):
 		case record.Volume != nil:
-			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.LiveClaim(), Why: p.whyNotTakenOver(record)})
+			p.UnitsAtStake = append(p.UnitsAtStake, UnitAtStake{Cluster: record.Cluster, Unit: record.ID, Claim: record.LiveClaim(), Why: p.whyNotTakenOver(record)})
 		default:
-			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, capabilities)})
+			p.UnitsAtStake = append(p.UnitsAtStake, UnitAtStake{Cluster: record.Cluster, Unit: record.ID, Alternative: p.alternativeFor(record, capabilities)})
 		}
 	}
-	p.DropsSites = p.Reselects && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) == nil })
+	p.DropsSites = p.SelectionChanged && slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return p.UnitIn(s.Cluster) == nil })
 	return p
 }
 
-// freeID returns the id for a new unit. This is normally the id of its content. Another id is used
-// if that one is too long for the platform's names, or if it belongs to a unit that has since been
-// changed and cannot be given this content.
+// freeID returns the id for a new unit. This is normally the id that is derived from its content. Another id is used if
+// that one is too long for the platform's names. Another is also used if the id belongs to a recorded unit that has
+// since been changed in place, and can't be changed back to this content.
 func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Capabilities) string {
 	id := unit.ID
 	if of.Platform && len(id) > maxGridUnitID {
@@ -133,7 +133,7 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, capabilit
 			continue // it has no data grid to keep, and cannot get one
 		}
 		if grid == "" && of.Platform {
-			grid = GridOf(*unit)
+			grid = GridDigestOf(*unit)
 		}
 		if (record.Grid == grid || !of.Platform) && (found == nil || found.Phase != model.UnitRunning && record.Phase == model.UnitRunning) {
 			found = record
@@ -159,41 +159,43 @@ func HoldsObjects(p Plan, record model.UnitStatus, of Capabilities) bool {
 		record.Phase != model.UnitDeleting && record.Phase != model.UnitPending && (p.Stateful || record.Stateful)
 }
 
-// wayOn returns what the user could do to keep a unit while its content changes.
-func (p Plan) wayOn(record *model.UnitStatus, capabilities func(string) Capabilities) string {
+// alternativeFor returns what the user could do so that the change does not lose a unit's objects, or "" if nothing
+// helps.
+func (p Plan) alternativeFor(record *model.UnitStatus, capabilities func(string) Capabilities) string {
 	of := capabilities(record.Cluster)
 	access := "give access to the Kubernetes of its cluster, see oprc-pm clusters access " + record.Cluster
 	for i := range p.Units {
 		unit := &p.Units[i]
 		switch {
-		case unit.TargetCluster == record.Cluster && (of.InPlace || record.Grid != GridOf(*unit)):
+		case unit.TargetCluster == record.Cluster && (of.InPlace || record.Grid != GridDigestOf(*unit)):
 			return ""
 		case unit.TargetCluster == record.Cluster:
 			return access
 		}
 	}
-	if record.Copies && slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return Copies(&u) }) {
+	if record.Copies && slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return ReplicatesObjects(&u) }) {
 		return "give access to the Kubernetes of all clusters concerned, see oprc-pm clusters access " + record.Cluster
 	}
 	return ""
 }
 
-// Renames reports whether any unit of the plan has an id that differs from the id of its content.
-func (p Plan) Renames() bool {
+// HasRenamedUnits reports whether MatchRecorded has given any unit another id than the one derived from its content.
+func (p Plan) HasRenamedUnits() bool {
 	return slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return u.StandsFor != "" })
 }
 
-// Allowance returns the value to store in a deployment of this generation when a user allows the
-// plan to lose objects. It applies only to this exact plan and to existing units. It does not cover
-// objects that are stored in other units during or after the rollout.
-func (p Plan) Allowance(generation uint64) string {
-	if p.Everywhere() && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) != nil }) {
+// LossPermission returns the value to store in a deployment of this generation when a user allows the plan to lose
+// objects. The permission applies only to this exact plan and to existing units. It does not cover objects that are
+// stored in other units during or after the rollout.
+func (p Plan) LossPermission(generation uint64) string {
+	if p.Everywhere() && slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return p.UnitIn(s.Cluster) != nil }) {
 		return fmt.Sprintf("%s.%s@%d", p.digest(), p.sitesDigest(), generation)
 	}
 	return fmt.Sprintf("%s@%d", p.digest(), generation)
 }
 
-// allowedBy returns the generation up to which an allowance permits losing units, if it has the digest.
+// allowedBy parses a value of LossPermission, and returns the generation up to which units may lose their objects. It
+// returns 0 if the permission was not given for the plan with this digest.
 func allowedBy(allowance, digest string) uint64 {
 	digests, text, _ := strings.Cut(allowance, "@")
 	generation, err := strconv.ParseUint(text, 10, 64)
@@ -203,10 +205,10 @@ func allowedBy(allowance, digest string) uint64 {
 	return generation
 }
 
-// Allows reports whether the objects of a unit may be lost.
-func (p Plan) Allows(record model.UnitStatus) bool {
-	return p.Allowed > 0 && record.Generation <= p.Allowed ||
-		p.AllowedInSites > 0 && record.Generation <= p.AllowedInSites && p.UnitIn(record.Cluster) != nil
+// AllowsLossOf reports whether a user has allowed this plan to lose the objects of a unit.
+func (p Plan) AllowsLossOf(record model.UnitStatus) bool {
+	return p.LossAllowedUpTo > 0 && record.Generation <= p.LossAllowedUpTo ||
+		p.SiteLossAllowedUpTo > 0 && record.Generation <= p.SiteLossAllowedUpTo && p.UnitIn(record.Cluster) != nil
 }
 
 // digest identifies a plan by the content and cluster of each unit.
@@ -218,53 +220,54 @@ func (p Plan) digest() string {
 	return shortHash(sha256.Sum256([]byte(text.String())))
 }
 
-// StakeIn returns the stake in a cluster, if there is one.
-func (p Plan) StakeIn(cluster string) (Stake, bool) {
-	at := slices.IndexFunc(p.Stakes, func(s Stake) bool { return s.Cluster == cluster })
+// UnitAtStakeIn returns the unit in a cluster whose objects the plan would lose, if there is one.
+func (p Plan) UnitAtStakeIn(cluster string) (UnitAtStake, bool) {
+	at := slices.IndexFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return s.Cluster == cluster })
 	if at < 0 {
-		return Stake{}, false
+		return UnitAtStake{}, false
 	}
-	return p.Stakes[at], true
+	return p.UnitsAtStake[at], true
 }
 
-// StakesText explains to users which objects a waiting change would lose.
-func (p Plan) StakesText() string {
-	clusters := make([]string, len(p.Stakes))
-	for i, s := range p.Stakes {
+// ObjectLossText explains to users which objects a waiting change would lose.
+func (p Plan) ObjectLossText() string {
+	clusters := make([]string, len(p.UnitsAtStake))
+	for i, s := range p.UnitsAtStake {
 		clusters[i] = s.Cluster
 	}
 	text := fmt.Sprintf("it would lose the objects of %s in %s", p.Class, model.NameList(slices.Compact(clusters)))
-	if !p.ChangeWaits() {
+	if !p.ChangeWouldLoseObjects() {
 		return text + ", which the placement no longer matches; the other sites do not wait"
 	}
-	if s, found := p.VolumeStake(); found {
+	if s, found := p.VolumeAtStake(); found {
 		text += fmt.Sprintf(": %s, so objects stay behind on claim %s", s.Why, s.Claim)
 	}
 	return text
 }
 
-// VolumeStake returns the stake whose objects are on a volume, if there is one.
-func (p Plan) VolumeStake() (Stake, bool) {
-	at := slices.IndexFunc(p.Stakes, func(s Stake) bool { return s.Claim != "" })
+// VolumeAtStake returns the first of UnitsAtStake that keeps its objects on a volume, if there is one.
+func (p Plan) VolumeAtStake() (UnitAtStake, bool) {
+	at := slices.IndexFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return s.Claim != "" })
 	if at < 0 {
-		return Stake{}, false
+		return UnitAtStake{}, false
 	}
-	return p.Stakes[at], true
+	return p.UnitsAtStake[at], true
 }
 
-// Ways lists the user's options for a change that waits because of objects. Numbered steps have lines of their own. If the
-// change is not stored yet, lose says how to allow the loss; otherwise it is empty. old is a claim
-// from an earlier stay in the cluster to which the change moves the deployment.
-func (p Plan) Ways(lose string, old model.BoundClaim) []string {
-	if len(p.Stakes) == 0 {
+// ObjectLossOptions lists the user's options for a change that waits because it would lose objects. In an option with
+// numbered steps, each step has its own line. If the change is not stored yet, lose says how to allow the loss;
+// otherwise it is empty. old is a claim that the deployment left behind earlier in the cluster to which it now moves,
+// if there is one.
+func (p Plan) ObjectLossOptions(lose string, old model.BoundClaim) []string {
+	if len(p.UnitsAtStake) == 0 {
 		return nil
 	}
 	if p.Everywhere() {
-		return p.siteWays(lose)
+		return p.siteLossOptions(lose)
 	}
 	var ways []string
-	if !slices.ContainsFunc(p.Stakes, func(s Stake) bool { return s.Way == "" }) {
-		ways = append(ways, "keep the objects: "+p.Stakes[0].Way)
+	if !slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return s.Alternative == "" }) {
+		ways = append(ways, "keep the objects: "+p.UnitsAtStake[0].Alternative)
 	}
 	if lose == "" {
 		lose = "oprc-pm rollout resume " + p.Deployment + " --lose-objects"
@@ -276,7 +279,8 @@ func (p Plan) Ways(lose string, old model.BoundClaim) []string {
 	if old.Name != "" { // an import leaves the objects that it lacks, so those that were deleted since would return
 		steps = append(steps, fmt.Sprintf("delete the old claim in cluster %s: kubectl -n %s %s", p.Units[0].TargetCluster, old.Namespace, model.DeleteClaimsCommand(old.Name)))
 	}
-	// An import before the end of the rollout would write into the data grid that is about to go.
+	// The import must wait for the end of the rollout, or it would write into the data grid that is about to be
+	// deleted.
 	steps = append(steps, lose, "oprc-pm rollout status "+p.Deployment+" --wait", fmt.Sprintf("oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment))
 	carry := "carry the objects over:"
 	for i, step := range steps {
@@ -289,11 +293,11 @@ func (p Plan) Ways(lose string, old model.BoundClaim) []string {
 	return ways
 }
 
-// drop returns how to withdraw a stored, waiting change without a loss, or "" if no file can do
-// that.
+// drop tells the user how to withdraw a stored, waiting change without losing objects. It returns "" if applying a file
+// can't do that.
 func (p Plan) drop() string {
 	var left []string
-	for _, s := range p.Stakes {
+	for _, s := range p.UnitsAtStake {
 		switch {
 		case slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == s.Cluster }):
 		case slices.ContainsFunc(p.Avoided, func(a model.AvoidedCluster) bool { return a.Cluster == s.Cluster }):

@@ -34,18 +34,18 @@ func TestKeepLongIDs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{
-				ID: test.id, StandsFor: test.runs, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(unit),
+				ID: test.id, StandsFor: test.runs, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridDigestOf(unit),
 				UnitCall: model.UnitCall{CRMID: test.crmID},
 			}
-			got := Keep(Plan{Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
+			got := MatchRecorded(Plan{Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
 			switch id := got.Units[0].ID; {
 			case (id == test.id) != test.same:
 				t.Errorf("unit %s goes on as %s, want the same id: %t", test.id, id, test.same)
 			case !test.same && test.of.Platform && len(id) > maxGridUnitID:
 				t.Errorf("the new unit %s has %d letters, want %d at most", id, len(id), maxGridUnitID)
 			}
-			if waits := len(got.Stakes) > 0; waits != test.waits {
-				t.Errorf("got stakes %v, want some: %t", got.Stakes, test.waits)
+			if waits := len(got.UnitsAtStake) > 0; waits != test.waits {
+				t.Errorf("got stakes %v, want some: %t", got.UnitsAtStake, test.waits)
 			}
 		})
 	}
@@ -67,26 +67,26 @@ func TestWays(t *testing.T) {
 		grid string
 		want []string
 	}{
-		"access is missing": {Capabilities{Platform: true}, GridOf(unit),
+		"access is missing": {Capabilities{Platform: true}, GridDigestOf(unit),
 			[]string{"keep the objects: give access to the Kubernetes of its cluster, see oprc-pm clusters access a", drop, carry, lose}},
 		"the data grid must be new": {Capabilities{Platform: true}, "other", []string{drop, carry, lose}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{ID: "old", Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: test.grid, UnitCall: model.UnitCall{CRMID: "old"}}
-			kept := Keep(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
-			if got := kept.Ways("", model.BoundClaim{}); !slices.Equal(got, test.want) {
+			kept := MatchRecorded(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
+			if got := kept.ObjectLossOptions("", model.BoundClaim{}); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
-			kept.Stakes[0].Cluster = "left"
-			if got := kept.Ways("", model.BoundClaim{}); !slices.Contains(got, drop+", with left in target_envs") {
+			kept.UnitsAtStake[0].Cluster = "left"
+			if got := kept.ObjectLossOptions("", model.BoundClaim{}); !slices.Contains(got, drop+", with left in target_envs") {
 				t.Errorf("another target: got %q, want the former one named", got)
 			}
 			kept.Avoided = []model.AvoidedCluster{{Cluster: "left"}}
-			if got := kept.Ways("", model.BoundClaim{}); strings.Contains(strings.Join(got, "\n"), drop) {
+			if got := kept.ObjectLossOptions("", model.BoundClaim{}); strings.Contains(strings.Join(got, "\n"), drop) {
 				t.Errorf("moved away by a drain: got %q, want nothing of files", got)
 			}
-			if got := kept.Ways("by apply", model.BoundClaim{}); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carryWith("by apply"), "lose the objects: by apply"}) {
+			if got := kept.ObjectLossOptions("by apply", model.BoundClaim{}); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carryWith("by apply"), "lose the objects: by apply"}) {
 				t.Errorf("not stored: got %q, want nothing to drop, and the loss by apply", got)
 			}
 		})

@@ -19,7 +19,7 @@ func Make(in Input) (Plan, error) {
 	if in.Package.Disabled {
 		return Plan{}, Errorf(ReasonPackageDisabled, "package %s is disabled: nothing new of it runs, and what runs stays", in.Package.Name)
 	}
-	if in.DefaultCluster != "" && SaysNotWhere(in.Deployment) {
+	if in.DefaultCluster != "" && HasNoPlacement(in.Deployment) {
 		d.TargetEnvs = []string{in.DefaultCluster}
 	}
 	class, exists := d.ClassIn(&in.Package)
@@ -27,7 +27,7 @@ func Make(in Input) (Plan, error) {
 		return Plan{}, Errorf(ReasonClassNotFound, "package %s has no class %s", in.Package.Name, d.ClassKey)
 	}
 	if d.PinnedClass() != nil {
-		in.Before = nil // a rollback restores the wording too, or the clusters that still run it would change
+		in.LastRevision = nil // a rollback restores the wording too, or the clusters that still run it would change
 	}
 	if err := in.refuseLostFunctions(class); err != nil {
 		return Plan{}, err
@@ -81,10 +81,10 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		return Plan{}, errNeedsAll
 	}
 	slices.Sort(w.stranded)
-	plan.Stranded, plan.Stays, plan.Shortfall = w.stranded, w.whyStays(), w.shortfall()
+	plan.Stranded, plan.StrandedReason, plan.Shortfall = w.stranded, w.whyStays(), w.shortfall()
 	plan.Requirements = w.requirements()
 	w.explain(&plan)
-	if plan.StoodIn = w.stoodIn(plan.UnknownEnvs); w.presentPlaces() == 0 {
+	if plan.UnknownWithStandIn = w.stoodIn(plan.UnknownEnvs); w.presentPlaces() == 0 {
 		if plan.Shortfall == "" {
 			return plan, unknownError(plan.UnknownEnvs)
 		}
@@ -102,13 +102,13 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	if err := checkSecrets(units, d.Project); err != nil {
 		return plan, err
 	}
-	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
-	plan.Undetected = w.undetected()
+	plan.Units, plan.VacantUnits, plan.Placed = units, vacant, w.record()
+	plan.AccessUndetected = w.undetected()
 	plan.describe(&in, class, functions)
 	if onVolume && asksForCopies(d) {
 		addNote(&plan.Requirements, "odgm: on a volume, shard_type is none and replica_count is 1")
 	}
-	if plan.Stateful && !onVolume && w.onPlatform() && !Copies(&slices.Concat(units, vacant)[0]) {
+	if plan.Stateful && !onVolume && w.onPlatform() && !ReplicatesObjects(&slices.Concat(units, vacant)[0]) {
 		addNote(&plan.Requirements, "odgm: shards of type %s don't copy their objects to each other, so a move to another cluster would lose them",
 			shardTypeText(units))
 	}
@@ -117,7 +117,8 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	return plan, nil
 }
 
-// describe completes a plan that has its units.
+// describe fills in the descriptive fields of a plan whose units are built: its functions, class, template digest and
+// defaults, and the permission to lose objects.
 func (p *Plan) describe(in *Input, class model.Class, functions []model.FunctionDeploymentSpec) {
 	d := &in.Deployment
 	p.Functions, p.Template = functions, hashTemplate(d, class, functions)
@@ -126,16 +127,16 @@ func (p *Plan) describe(in *Input, class model.Class, functions []model.Function
 	p.ShardType, p.Defaults, p.Avoided = in.ShardType, d.Defaults, d.AvoidedClusters
 	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, HasObjects(d, class)
 	if d.Rollout != nil && d.Rollout.LoseObjects != "" {
-		p.Allowed, p.AllowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
+		p.LossAllowedUpTo, p.SiteLossAllowedUpTo = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
 	}
 }
 
-// SaysNotWhere reports whether a deployment does not specify where to run.
-func SaysNotWhere(d model.Deployment) bool {
+// HasNoPlacement reports whether a deployment does not specify where to run.
+func HasNoPlacement(d model.Deployment) bool {
 	return len(d.TargetEnvs) == 0 && len(d.AvailableEnvs) == 0 && d.Placement == nil
 }
 
-// onPlatform reports whether a selected cluster's data grids hold their objects in memory.
+// onPlatform reports whether a selected cluster runs the platform's CRM, whose data grids hold objects.
 func (w *work) onPlatform() bool {
 	return slices.ContainsFunc(w.places, func(p selection) bool { return w.clusters[p.cluster].Capabilities.Platform })
 }
@@ -222,7 +223,7 @@ func addNote(r *model.PlanRequirements, format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
-// figure formats a probability without rounding away any nines.
+// figure formats a probability with up to nine decimals, so that a value like 0.99999 is not rounded to 1.
 func figure(p float64) string { return string(appendFigure(nil, p)) }
 
 func appendFigure(dst []byte, p float64) []byte {

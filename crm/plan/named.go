@@ -8,7 +8,7 @@ type unsettled struct {
 	// holder is the index into PlacedOn of the place that is being left or whose cluster is gone,
 	// or -1 if the target has no place yet.
 	holder int
-	// left is why the holder is being left, or why the target is not selected.
+	// left is why the deployment should leave the cluster of holder, or why the target is not selected.
 	left rejection
 }
 
@@ -51,7 +51,7 @@ func (w *work) settle(t target) (unsettled, bool) {
 
 // settlePlaced decides about a target in which the deployment is placed.
 func (w *work) settlePlaced(t target, at int) (unsettled, bool) {
-	switch reason := w.rejectPlaced(t.cluster, &w.d.PlacedOn[at], w.namedWish); {
+	switch reason := w.rejectPlaced(t.cluster, &w.d.PlacedOn[at], w.namedCriteria); {
 	case reason == fits:
 		w.take(w.namedPlace(t, whyKept, at, -1))
 		return unsettled{}, true
@@ -73,7 +73,7 @@ func (w *work) settleStandIn(t target, at int) (unsettled, bool) {
 	i := w.find(place.Cluster)
 	usable := w.rejectNew(t.cluster, true) == fits && !w.lacksAccess(t.cluster)
 	healthy := w.clusters[t.cluster].Status == model.ClusterHealthy
-	reason := w.rejectPlaced(i, place, w.namedWish)
+	reason := w.rejectPlaced(i, place, w.namedCriteria)
 	switch {
 	case usable && healthy && w.failback:
 		w.take(w.namedPlace(t, whyFailback, -1, at))
@@ -111,7 +111,7 @@ func (w *work) standInOf(name string) int {
 }
 
 func (w *work) namedPlace(t target, because why, was, from int) selection {
-	return selection{cluster: t.cluster, why: because, was: was, from: from, wish: w.namedWish}
+	return selection{cluster: t.cluster, why: because, was: was, from: from, criteria: w.namedCriteria}
 }
 
 // standIn finds a cluster for an unsettled target, and reports whether it succeeded. If a target
@@ -122,7 +122,7 @@ func (w *work) standIn(u unsettled) bool {
 	if !leaves && !w.failover {
 		return false
 	}
-	p := selection{why: whyStandIn, was: -1, from: u.holder, standsFor: u.target.name, wish: w.namedWish}
+	p := selection{why: whyStandIn, was: -1, from: u.holder, standsFor: u.target.name, criteria: w.namedCriteria}
 	if w.d.Failover != nil && len(w.d.Failover.Backups) > 0 {
 		p.cluster = w.pickBackup()
 	} else if p.cluster = w.pick(w.fitStandIns(), w.standInScope, 0, false); p.cluster >= 0 {
@@ -198,6 +198,6 @@ func (w *work) giveUp(u unsettled) {
 		w.dropped = append(w.dropped, t.cluster)
 	}
 	if u.holder >= 0 {
-		w.keepOpen(u.holder, t.name, w.namedWish)
+		w.keepOpen(u.holder, t.name, w.namedCriteria)
 	}
 }

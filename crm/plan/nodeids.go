@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// assignNodeIDs gives every place its data grid node ids. In order of preference, these are the ids
-// that the user set, the place's previous ids, the ids of the place that it takes over, or new ids.
+// assignNodeIDs gives the data grid in each selected cluster its node ids. In order of preference, these are the ids
+// that the user set, the ids that are recorded for the cluster, the ids of the cluster that it replaces, or new ids.
 // Ids are unique and never 0.
 func (w *work) assignNodeIDs() {
 	taken := map[uint64]bool{0: true}
@@ -82,7 +82,7 @@ func (w *work) givenNodeIDs() map[int][]uint64 {
 // of reports whether a place belongs to a group, as a member or as a stand-in.
 func (w *work) of(g *group, p *selection) bool {
 	if p.standsFor == "" && w.isVacant(p) {
-		return p.wish == g.wish
+		return p.criteria == g.criteria
 	}
 	return p.standsFor == g.environment || g.has(p.cluster)
 }
@@ -92,7 +92,8 @@ func (w *work) environment(name string) bool {
 	return slices.ContainsFunc(w.groups, func(g group) bool { return g.environment == name })
 }
 
-// nodeID returns a 32-bit id, because existing data grids never got wider ids.
+// nodeID derives a data grid's node id from the deployment and the cluster. try changes the result after a collision.
+// The id has 32 bits, because existing data grids never got wider ids.
 func nodeID(deployment, cluster string, try int) uint64 {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%d", deployment, cluster, try))
 	return uint64(binary.BigEndian.Uint32(sum[:]))

@@ -19,9 +19,9 @@ func TestOptionsAndFuel(t *testing.T) {
 		func() { in.Deployment.ODGM = &model.ODGMDataSpec{Options: map[string]string{"b": "deployment"}} },
 		func() { module.WasmFuel = ptr[uint64](1e12) },
 	} {
-		grid, template := GridOf(last.Units[0]), last.Template
+		grid, template := GridDigestOf(last.Units[0]), last.Template
 		change()
-		if last = mustMake(t, in); GridOf(last.Units[0]) == grid || last.Template == template {
+		if last = mustMake(t, in); GridDigestOf(last.Units[0]) == grid || last.Template == template {
 			t.Errorf("change %d leaves the data grid or the revision as it was", i)
 		}
 	}

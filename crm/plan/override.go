@@ -8,9 +8,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wordedFor finds the user's setting for a place. It looks under the cluster's name, then under the
-// target that it stands in for, then under a targeted environment that contains it.
-func wordedFor[T any](w *work, p selection, said map[string]T) (found T, given bool) {
+// settingFor looks up the value for a selected cluster in one of the deployment's per-environment maps. It looks under
+// the cluster's name, then under the target that the cluster stands in for, then under a targeted environment that
+// contains the cluster.
+func settingFor[T any](w *work, p selection, said map[string]T) (found T, given bool) {
 	if len(said) == 0 {
 		return found, false
 	}
@@ -28,10 +29,10 @@ func wordedFor[T any](w *work, p selection, said map[string]T) (found T, given b
 	return found, false
 }
 
-// override gives a unit the functions that the deployment specifies for its place. It returns their
-// digest for the unit's id, or "" if they are the same as for all units.
+// override applies the deployment's env_overrides for a selected cluster to the functions of its unit. It returns their
+// digest for the unit's id, or "" if the functions are the same as in the other units.
 func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []model.FunctionDeploymentSpec, least uint32) (digest string, notes []string) {
-	own, given := wordedFor(w, p, w.d.EnvOverrides)
+	own, given := settingFor(w, p, w.d.EnvOverrides)
 	if !given {
 		return "", nil
 	}
@@ -46,7 +47,8 @@ func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []mode
 	return shortHash(sha256.Sum256(encode(functions, w.d.Key))), notes
 }
 
-// rewordOverrides is reword for the per-cluster overrides.
+// rewordOverrides returns overrides in the spelling of before, wherever both mean the same, so that unit ids don't
+// change. See reword.
 func rewordOverrides(overrides, before map[string]model.EnvOverride) map[string]model.EnvOverride {
 	if len(overrides) == 0 || len(before) == 0 {
 		return overrides

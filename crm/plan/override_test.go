@@ -75,7 +75,7 @@ func TestOverridesInOtherWords(t *testing.T) {
 	first, second := wish("1"), wish("1000m")
 	made := mustMake(t, first)
 	first.Deployment.Functions = made.Functions
-	second.Before = &model.Revision{Deployment: first.Deployment}
+	second.LastRevision = &model.Revision{Deployment: first.Deployment}
 	if again := mustMake(t, second); again.Units[0].ID != made.Units[0].ID || again.Template != made.Template {
 		t.Errorf("got unit %s of template %s, want %s of %s", again.Units[0].ID, again.Template, made.Units[0].ID, made.Template)
 	}

@@ -15,9 +15,9 @@ func (p Plan) SelectedClusters() []string {
 	return clusters
 }
 
-// Missing returns the unknown targets that have no stand-in.
-func (p Plan) Missing() []string {
-	return slices.DeleteFunc(slices.Clone(p.UnknownEnvs), func(name string) bool { return slices.Contains(p.StoodIn, name) })
+// MissingTargets returns the targets that are neither a cluster nor an environment, and that have no stand-in.
+func (p Plan) MissingTargets() []string {
+	return slices.DeleteFunc(slices.Clone(p.UnknownEnvs), func(name string) bool { return slices.Contains(p.UnknownWithStandIn, name) })
 }
 
 // SuccessorOf returns the unit that replaces the unit of a cluster that is no longer selected. The

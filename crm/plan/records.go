@@ -32,21 +32,22 @@ func IsRefused(unit model.UnitStatus) bool {
 	return unit.Phase == model.UnitDeploying && unit.Runs != "" && unit.Reason == model.ReasonRefused
 }
 
-// IsUntried reports whether the records of a site show no unit that has run.
-func IsUntried(have []model.UnitStatus, cluster string) bool {
+// NeverRanIn reports whether the unit records of a site show no unit that has run there. have is sorted by cluster.
+func NeverRanIn(have []model.UnitStatus, cluster string) bool {
 	return !slices.ContainsFunc(UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !u.Untried })
 }
 
-// OldAnswers reports whether the old version may still answer calls beside a running unit, as far as
-// we can see. there holds all units of its cluster. A unit that stays for its objects does not count.
-func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
+// OldVersionMayAnswer reports whether old pods or an old unit may still answer calls beside a running unit, as far as
+// the records show. there holds all units of the same cluster. An old unit that is kept on purpose, for example for its
+// objects, does not count.
+func (p Plan) OldVersionMayAnswer(unit model.UnitStatus, there []model.UnitStatus) bool {
 	return unit.OldPods || slices.ContainsFunc(there, func(old model.UnitStatus) bool {
-		is := func(s Stake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
+		is := func(s UnitAtStake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
 		machineLost := old.Phase == model.UnitDeleting && old.Reason == model.ReasonMachineLost
 		if old.ID == unit.ID || old.CRMID == "" || machineLost {
 			return false
 		}
-		stays := old.Adoption != "" || p.Spares(old.Cluster) || slices.ContainsFunc(p.Stakes, is) || slices.ContainsFunc(p.Leaving, is)
+		stays := old.Adoption != "" || p.LeavesUnchanged(old.Cluster) || slices.ContainsFunc(p.UnitsAtStake, is) || slices.ContainsFunc(p.AwaitingHandover, is)
 		return !stays
 	})
 }
@@ -54,7 +55,7 @@ func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
 // ServedOnVolume reports whether a unit has served from a volume.
 func ServedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Served }
 
-// IsPlaced reports whether a cluster is among the places.
+// IsPlaced reports whether places has an entry for the cluster.
 func IsPlaced(places []model.PlacedCluster, cluster string) bool {
 	return slices.ContainsFunc(places, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
 }
@@ -68,7 +69,8 @@ func ClustersOf(units []model.UnitStatus) []string {
 	return slices.Compact(clusters)
 }
 
-// NewestWanted returns the newest record of a site that is not being deleted, or nil.
+// NewestWanted returns the unit record with the highest revision that is not being deleted, or nil. there holds the
+// records of one site.
 func NewestWanted(there []model.UnitStatus) (newest *model.UnitStatus) {
 	for i := range there {
 		if u := &there[i]; u.Phase != model.UnitDeleting && (newest == nil || u.Revision > newest.Revision) {
@@ -78,7 +80,8 @@ func NewestWanted(there []model.UnitStatus) (newest *model.UnitStatus) {
 	return newest
 }
 
-// TroubleOf returns the Trouble that the records of a site have, or "".
+// TroubleOf returns why the deployment does not work at a site, or "". It is the first Trouble that is set in the
+// site's unit records.
 func TroubleOf(there []model.UnitStatus) (trouble string) {
 	for i := range there {
 		trouble = cmp.Or(trouble, there[i].Trouble)

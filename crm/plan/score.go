@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// The parts of a cluster's suitability: how few units it has for its size,
-	// and how little of its CPU and memory is in use.
+	// These are the weights of the two parts of a cluster's suitability: how few units it has for its size, and how
+	// little of its CPU and memory is in use.
 	loadWeight = 3.0
 	useWeight  = 1.0
-	// unknownUse is assumed if a CRM does not report its resource usage.
+	// unknownUse is the usage in percent that is assumed if a CRM does not report its resource usage.
 	unknownUse = 50
-	// unitsPerNode is the number of units per node at which a cluster without a capacity is half
-	// suitable. usualNodes is assumed if a CRM does not report its nodes.
+	// unitsPerNode is the number of units per node at which freeness is 0.5, for a cluster that has no capacity set.
+	// usualNodes is assumed if a CRM does not report its nodes.
 	unitsPerNode = 10.0
 	usualNodes   = 3
 	usualWeight  = 100.0
@@ -70,8 +70,8 @@ func use(c *Cluster) float64 {
 	return float64(min(most, 100)) / 100
 }
 
-// rank is the value by which clusters are picked, highest first: the suitability minus a penalty
-// for the spread. One full step of spread outweighs any suitability.
+// rank returns the value by which clusters are picked, highest first: the suitability, minus a penalty for each
+// optional spread constraint. The penalty for one unit of skew outweighs any difference in suitability.
 func (w *work) rank(i int, s scope) float64 {
 	rank := w.states[i].suitability
 	for k := range w.spread {
@@ -118,7 +118,7 @@ func drawLot(deployment, cluster string) uint64 {
 	_, _ = h.Write([]byte(deployment))
 	_, _ = h.Write([]byte{0})
 	_, _ = h.Write([]byte(cluster))
-	// The last bytes of FNV-1a change few bits; mix them.
+	// In FNV-1a, the last input bytes affect only a few bits of the hash. So mix the bits further.
 	sum := h.Sum64()
 	sum ^= sum >> 33
 	sum *= 0xff51afd7ed558ccd

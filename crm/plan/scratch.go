@@ -8,7 +8,7 @@ import "sync"
 type scratch struct {
 	states []state
 	ints   []int
-	// availabilities and text can serve only one use at a time.
+	// availabilities and text are single buffers, so each use overwrites the previous one.
 	availabilities []float64
 	text           []byte
 }
@@ -36,7 +36,7 @@ func (s *scratch) newInts(n int) []int {
 	return s.ints[start : start : start+n]
 }
 
-// release makes the memory ready for the next plan.
+// release returns the buffers to the pool, for the next plan.
 func (s *scratch) release() {
 	s.ints = s.ints[:0]
 	scratches.Put(s)

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// withFullNames replaces the short names of Secrets by those in Kubernetes. It modifies functions,
-// but not the lists of names, which belong to the documents.
+// withFullNames replaces the short names of Secrets with their full names in Kubernetes, which include the project. It
+// modifies the elements of functions, but allocates new lists of names, because the old lists belong to the documents.
 func withFullNames(functions []model.FunctionDeploymentSpec, project string) []model.FunctionDeploymentSpec {
 	full := func(names []string) (list []string) {
 		for _, name := range names {
@@ -23,8 +23,8 @@ func withFullNames(functions []model.FunctionDeploymentSpec, project string) []m
 	return functions
 }
 
-// SecretsOf returns the full names of the Secrets that a deployment uses in any place, sorted. The
-// package is not needed if the deployment lists its functions, as that of a revision does.
+// SecretsOf returns the full names of the Secrets that a deployment uses in any cluster, sorted. The package is not
+// needed if the deployment lists its functions, as the deployment in a revision does.
 func SecretsOf(d *model.Deployment, p *model.Package) []string {
 	class, _ := d.ClassIn(p)
 	functions, _ := resolveFunctions(d, p, class) // without functions there are no secrets
@@ -47,7 +47,8 @@ func secretsOf(d *model.Deployment, functions []model.FunctionDeploymentSpec) (n
 	return slices.Compact(names)
 }
 
-// projectOfSecrets returns the deployment's project if it decides which Secrets are used, else "".
+// projectOfSecrets returns the deployment's project if the deployment uses Secrets, whose full names depend on the
+// project. Otherwise it returns "".
 func projectOfSecrets(d *model.Deployment, functions []model.FunctionDeploymentSpec) string {
 	if len(secretsOf(d, functions)) == 0 {
 		return ""

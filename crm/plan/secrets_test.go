@@ -47,11 +47,11 @@ func TestOtherSecretsAreAChangeInPlace(t *testing.T) {
 		},
 	} {
 		in := again(secretInput("db", "cache"), before)
-		in.Before = &model.Revision{Deployment: first.Deployment, Bindings: before.Bindings}
-		in.Before.Deployment.Functions = before.Functions
+		in.LastRevision = &model.Revision{Deployment: first.Deployment, Bindings: before.Bindings}
+		in.LastRevision.Deployment.Functions = before.Functions
 		edit(&in)
 		p := mustMake(t, in)
-		if p.Template == before.Template || p.Units[0].ID == before.Units[0].ID || GridOf(p.Units[0]) != GridOf(before.Units[0]) {
+		if p.Template == before.Template || p.Units[0].ID == before.Units[0].ID || GridDigestOf(p.Units[0]) != GridDigestOf(before.Units[0]) {
 			t.Errorf("%s: want another template and content, and the same data grid", name)
 		}
 	}
@@ -92,8 +92,8 @@ func TestAdoptedUnitsGetTheirSecrets(t *testing.T) {
 	t.Parallel()
 	in := secretInput("db")
 	p := mustMake(t, in)
-	have := Adopt(p, []model.UnitStatus{{ID: "cart-1a2b", Cluster: "a", Phase: model.UnitRunning, Adoption: model.AdoptionOpen, UnitCall: model.UnitCall{CRMID: "cart-1a2b"}}})
-	p = Keep(p, have, func(string) Capabilities { return in.Clusters[0].Capabilities })
+	have := AdoptLegacyUnits(p, []model.UnitStatus{{ID: "cart-1a2b", Cluster: "a", Phase: model.UnitRunning, Adoption: model.AdoptionOpen, UnitCall: model.UnitCall{CRMID: "cart-1a2b"}}})
+	p = MatchRecorded(p, have, func(string) Capabilities { return in.Clusters[0].Capabilities })
 	if got := Compare(p, have)[0]; got.Action != ChangeInPlace || got.Unit != "cart-1a2b" {
 		t.Errorf("got %+v, want a change in place", got)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// why is the reason that a place is in the selection.
+// why is the reason that a cluster was selected.
 type why uint8
 
 const (
@@ -26,18 +26,18 @@ const (
 type selection struct {
 	cluster int
 	why     why
-	// was is the index of this place's record, and from is the index of the record of the place
-	// that it takes over; -1 means none.
+	// was is the index into PlacedOn of this cluster's existing entry. from is the index of the entry that this cluster
+	// replaces. For both, -1 means none.
 	was, from int
-	// standsFor is the target that it stands in for.
+	// standsFor is the target that this cluster stands in for, or "".
 	standsFor string
-	wish      string
+	criteria  string
 	needed    int
 	unfit     bool
-	// left is why the place should be left, when it is stranded.
+	// left is why the deployment should leave this cluster, if it stays only because no other cluster fits.
 	left    rejection
 	nodeIDs []uint64
-	// detail explains how it was picked.
+	// detail explains the score with which the cluster was picked.
 	detail string
 }
 
@@ -50,7 +50,8 @@ func (w *work) take(p selection) {
 	w.places = append(w.places, p)
 }
 
-// strand keeps a place that should be left.
+// strand selects a cluster that the deployment should leave for the reason left, because no other cluster can replace
+// it.
 func (w *work) strand(p selection, left rejection) {
 	p.why, p.left = whyStranded, left
 	p.unfit = left < rejectedAvoided
@@ -110,8 +111,8 @@ func (w *work) reserveGroups(count int) {
 	}
 }
 
-// remember stores the required number of places in a group's places, once that number meets the
-// requirements.
+// remember stores the number of clusters that a group needs in the group's places, so that later plans keep that
+// number. It does so only once the number reaches the requested availability.
 func (w *work) remember(g *group) {
 	if w.want.fixed > 0 {
 		return
@@ -127,7 +128,7 @@ func (w *work) remember(g *group) {
 		g.decided = enough && len(selected) >= g.number
 	}
 	for n := range w.places {
-		if p := &w.places[n]; g.decided && p.wish == g.wish {
+		if p := &w.places[n]; g.decided && p.criteria == g.criteria {
 			p.needed = g.number
 		}
 	}
@@ -148,8 +149,8 @@ func (w *work) order() {
 	slices.SortStableFunc(w.places, func(a, b selection) int { return cmp.Compare(position(a), position(b)) })
 }
 
-// succeed makes new places the successors of places that disappear without one. So the other units
-// keep their node ids, whatever causes a move.
+// succeed pairs each new place with a recorded place that is being dropped and has no successor yet. The new place then
+// inherits its node ids, so the other units don't change, whatever causes a move.
 func (w *work) succeed() {
 	gone := make([]bool, len(w.d.PlacedOn))
 	for i := range gone {
@@ -224,13 +225,13 @@ func (w *work) compared(i int, s scope) string {
 	return w.comparison(i, &s)
 }
 
-// record returns the places as they are to be recorded.
+// record returns the selection in the form that is stored in the deployment's PlacedOn.
 func (w *work) record() []model.PlacedCluster {
 	placed := make([]model.PlacedCluster, len(w.places))
 	for n, p := range w.places {
 		placed[n] = model.PlacedCluster{
 			Cluster: w.clusters[p.cluster].Name, NodeIDs: p.nodeIDs, For: p.standsFor,
-			Unfit: p.unfit, Wish: p.wish, Needed: uint32(p.needed),
+			Unfit: p.unfit, Wish: p.criteria, Needed: uint32(p.needed),
 		}
 		switch {
 		case p.was >= 0:

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxShards bounds the shards that are assigned to nodes, over all collections of
-// a unit. Each unit carries all of them.
+// maxShards bounds the number of shards that we assign to data grid nodes, over all collections of a unit. Each unit's
+// spec lists all the assignments.
 const maxShards = 100_000
 
 // assignShards spreads the partitions of all collections over the data grid's nodes, round-robin. A
@@ -19,7 +19,8 @@ func assignShards(collections []string, partitions, replicas uint32, nodes []uin
 	if len(nodes) == 0 || total > maxShards {
 		return nil
 	}
-	// One array holds the numbers of all assignments: a grid may have thousands.
+	// All assignments share one backing array for their node and shard ids, because a data grid may have thousands of
+	// them.
 	numbers := make([]uint64, 0, 2*total)
 	cut := func(from int) []uint64 { return numbers[from:len(numbers):len(numbers)] }
 	assignments := make(map[string][]model.ShardAssignment, len(collections))
@@ -48,7 +49,7 @@ func assignShards(collections []string, partitions, replicas uint32, nodes []uin
 	return assignments
 }
 
-// routes tells the data grid where to send the calls of a class's bindings. It returns nil for a
+// routes returns the routes that tell the data grid which function serves each binding of a class. It returns nil for a
 // class without bindings. A binding whose function is not deployed gets no route.
 func routes(class model.Class, functions []model.FunctionDeploymentSpec) map[string]model.FunctionRoute {
 	if len(class.FunctionBindings) == 0 {

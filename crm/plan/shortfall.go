@@ -83,7 +83,7 @@ func (w *work) whyStays() string {
 	return text
 }
 
-// tally groups clusters by why they are not used: 2 are Unhealthy (a, b), 1 is full (c).
+// tally returns a text that groups clusters by why they are not used, such as "2 are Unhealthy (a, b), 1 is full (c)".
 func (w *work) tally(clusters []int) string {
 	var names [rejections][]string
 	for _, i := range clusters {
@@ -113,7 +113,7 @@ func (w *work) tally(clusters []int) string {
 	return text
 }
 
-// brief returns a short reason why one or several clusters are not used, from the verb on.
+// brief returns a short reason why one or several clusters are not used, as a phrase such as "is full" or "are full".
 func (r rejection) brief(several bool) string {
 	is, has, lacks := "is ", "has ", "lacks "
 	if several {

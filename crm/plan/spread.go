@@ -7,15 +7,15 @@ type spread struct {
 	maxSkew  int
 	// weight is the penalty for one step of skew, if the spread is not required.
 	weight float64
-	// domain is the domain of each cluster, or -1 if it lacks the label. values and counts hold
-	// each domain's label value and number of selected places.
+	// A domain is a set of clusters with the same value of the label. domain holds the domain of each cluster, or -1 if
+	// the cluster lacks the label. values and counts hold each domain's label value and number of selected clusters.
 	domain []int
 	values []string
 	counts []int
 }
 
-// stepWeight makes a constraint outweigh those after it, since it is larger than any usual skew.
-// Only the first maxSteps constraints are ranked this way.
+// stepWeight is the factor by which a spread constraint outweighs the next one in the list. It is larger than any usual
+// skew. Only the first maxSteps constraints are ranked this way.
 const (
 	stepWeight = 64
 	maxSteps   = 4
@@ -55,9 +55,9 @@ func (w *work) newSpread() []spread {
 	return all
 }
 
-// scope is what the spread constraints are measured over. For each constraint it holds the domains
-// of the clusters whose labels are eligible, and the lowest and highest number of places among
-// them.
+// scope is the set of domains (values of a label) over which the spread constraints are measured. For each constraint,
+// it holds the domains of the clusters whose labels are eligible, and the lowest and highest number of selected
+// clusters in any of those domains.
 type scope struct {
 	domains       [][]int
 	lowest, upper []int

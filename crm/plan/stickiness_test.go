@@ -357,8 +357,8 @@ func TestFailover(t *testing.T) {
 		in := with(&model.Failover{Enabled: true, Backups: []string{"c"}}, "a", "b")
 		plan := mustMake(t, avoid(again(in, mustMake(t, in)), "a", "b"))
 		selects(t, plan, "c", "b")
-		if !slices.Equal(plan.Stranded, []string{"b"}) || plan.Stays != "no other cluster fits: 1 is running it already (c), 1 is avoided (a); to go on with fewer clusters, run oprc-pm delete deployment cart --cluster b" {
-			t.Errorf("stranded: got %v (%s), want b, since c is in use", plan.Stranded, plan.Stays)
+		if !slices.Equal(plan.Stranded, []string{"b"}) || plan.StrandedReason != "no other cluster fits: 1 is running it already (c), 1 is avoided (a); to go on with fewer clusters, run oprc-pm delete deployment cart --cluster b" {
+			t.Errorf("stranded: got %v (%s), want b, since c is in use", plan.Stranded, plan.StrandedReason)
 		}
 	})
 	t.Run("a target that is avoided and all there is, is still planned", func(t *testing.T) {
@@ -367,8 +367,8 @@ func TestFailover(t *testing.T) {
 		in.Clusters = named("a")
 		plan := mustMake(t, avoid(in, "a"))
 		selects(t, plan, "a")
-		if !slices.Equal(plan.Stranded, []string{"a"}) || plan.Stays != "there is no other cluster to choose from" {
-			t.Errorf("stranded: got %v (%s), want a, the only cluster", plan.Stranded, plan.Stays)
+		if !slices.Equal(plan.Stranded, []string{"a"}) || plan.StrandedReason != "there is no other cluster to choose from" {
+			t.Errorf("stranded: got %v (%s), want a, the only cluster", plan.Stranded, plan.StrandedReason)
 		}
 	})
 }

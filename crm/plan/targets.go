@@ -13,21 +13,21 @@ type target struct {
 type group struct {
 	// environment is empty when nothing is targeted.
 	environment string
-	// members are existing clusters. There are none if the environment is known only from its
-	// former places.
-	members []int // sorted
-	wish    string
-	scope   scope
-	// number is how many places are needed; decided means that the number should be recorded.
+	// members are the indices of the group's registered clusters. There are none if no cluster has the environment any
+	// more, so that it is known only from PlacedOn.
+	members  []int // sorted
+	criteria string
+	scope    scope
+	// number is how many clusters the group needs. decided means that the number is final, and should be recorded.
 	number  int
 	decided bool
 	// up is the combined availability of the selected members.
 	up reliability
-	// fit are the members that could get a new place, ignoring the rest of the selection. The most
+	// fit lists the members in which the deployment could be newly placed, ignoring the rest of the selection. The most
 	// available come first.
 	fit []int
-	// leaving are the places to leave, and standing are the places of stand-ins. Both hold indices
-	// into PlacedOn, most important first.
+	// leaving lists the clusters that the deployment should leave, and standing lists the stand-ins that members may
+	// replace. Both hold indices into PlacedOn, the most urgent first.
 	leaving, standing []int
 }
 
@@ -67,8 +67,8 @@ func (w *work) readTargets() (unknown []string) {
 	return unknown
 }
 
-// addLost treats an unknown target as the cluster or environment that its places show it to have
-// been, so that the places are kept.
+// addLost handles a target that is no longer a cluster or an environment. It infers from PlacedOn which of the two the
+// target was, and treats it as such, so that its places are kept.
 func (w *work) addLost(name string) {
 	if cluster, environment := w.lostTarget(name); cluster {
 		w.addNamed(name, w.find(name))
@@ -85,11 +85,11 @@ func (w *work) addNamed(name string, cluster int) {
 func (w *work) addGroup(environment string, members []int) {
 	w.groups = append(w.groups, group{
 		environment: environment, members: members, scope: w.newScope(members),
-		wish: w.groupWish(environment), up: newReliability(w.want.quorum), fit: w.memory.newInts(len(members)),
+		criteria: w.groupCriteria(environment), up: newReliability(w.want.quorum), fit: w.memory.newInts(len(members)),
 	})
 }
 
-func (w *work) groupWish(environment string) string {
+func (w *work) groupCriteria(environment string) string {
 	return w.want.digest(environment, w.terms.requirements())
 }
 

@@ -13,12 +13,13 @@ type Input struct {
 	// which clusters it must avoid (AvoidedClusters).
 	Deployment model.Deployment
 	Package    model.Package
-	// Before is the deployment's newest revision, or nil. Settings that have not changed since are
-	// planned exactly as written there.
-	Before *model.Revision
-	// Have are the recorded units. They take the place of PlacedOn if the deployment runs everywhere.
-	Have []model.UnitStatus
-	// Clusters that exist, sorted by name.
+	// LastRevision is the deployment's newest revision, or nil. Settings whose meaning has not changed since are
+	// planned exactly as they are written there, so that unit ids stay the same.
+	LastRevision *model.Revision
+	// RecordedUnits are the deployment's unit records. If the deployment runs everywhere, they show where it runs,
+	// instead of PlacedOn.
+	RecordedUnits []model.UnitStatus
+	// Clusters are the registered clusters, sorted by name.
 	Clusters []Cluster
 	// Neighbours reports where other deployments run; nil means nowhere.
 	Neighbours Neighbours
@@ -29,16 +30,17 @@ type Input struct {
 	// DefaultCluster is used if the deployment does not specify a placement. If it is empty, the
 	// planner chooses the clusters.
 	DefaultCluster string
-	// NoVolume is why a persistent class must run in memory, or "" if no reason is known. FoundInMemory means
-	// that a unit was found running without a volume.
+	// NoVolume is why a persistent class must run in memory, or "" if no reason is known. FoundInMemory means that a
+	// unit was found running without a volume.
 	NoVolume      string
 	FoundInMemory bool
-	// Forecast means that the plan is only shown. It then does not wait for the facts that decide on a default volume.
-	Forecast bool
+	// PreviewOnly means that the plan is only shown to a user, and not carried out. Planning then does not fail while
+	// it is still unknown whether a cluster supports volumes; see Plan.VolumeUndecided.
+	PreviewOnly bool
 	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
 	// it.
 	Explain bool
-	// narrowed means that Clusters holds only those that the deployment mentions, see MakeNarrow.
+	// narrowed means that Clusters holds only the clusters that the deployment mentions, see MakeLazy.
 	narrowed bool
 }
 
@@ -47,7 +49,8 @@ type Cluster struct {
 	Name         string
 	Labels       map[string]string
 	Environments []string
-	// Weight as in model.Cluster; 100 is the usual one.
+	// Weight is the cluster's relative weight in the choice of clusters; the default is 100. A cluster of weight 0 is
+	// used only if a deployment names it.
 	Weight uint32
 	// Status is one of model.ClusterHealthy and so on. Reason and Message explain
 	// it, Since is when it began; they only serve explanations.
@@ -55,7 +58,8 @@ type Cluster struct {
 	Reason  string
 	Message string
 	Since   *time.Time
-	// Availability is the value that the CRM reports. If it is nil, it is computed from the nodes.
+	// Availability is the probability that the cluster is up, as its CRM reports it. If it is nil, the share of ready
+	// nodes is used.
 	Availability      *float64
 	Nodes, ReadyNodes *uint32
 	// Units counts the units of all deployments recorded in the cluster. Capacity is the limit; 0
@@ -68,13 +72,14 @@ type Cluster struct {
 	// they fit elsewhere.
 	Cordoned bool
 	Draining bool
-	// ToLeave means that the cluster is being drained, but the deployment placed there has not been
+	// DrainPending means that the cluster is being drained, but the deployment placed there has not been
 	// asked to leave yet. Until then the cluster counts as cordoned.
-	ToLeave bool
-	// Capabilities describes how its CRM handles units. It affects placement only for secrets.
+	DrainPending bool
+	// Capabilities describes how the cluster's CRM handles units. It affects the choice of clusters only for
+	// deployments with secrets.
 	Capabilities Capabilities
-	// Undetected means that access to the cluster's Kubernetes may still be detected.
-	Undetected bool
+	// AccessUndetected means that no access to the cluster's Kubernetes is known, but a probe may still find it.
+	AccessUndetected bool
 }
 
 // Neighbours reports where deployments run, for affinity.
@@ -111,22 +116,22 @@ func DefaultPolicy() Policy {
 // Plan is the result of planning a deployment: the units that should exist, one per selected
 // cluster.
 type Plan struct {
-	// Units are in the order of the selection. Placed is the value to record as
-	// model.Deployment.PlacedOn. It lists the units' places in the same order, mixed with the
-	// places that are kept open for unregistered clusters.
+	// Units are the planned units, in the order of the selection. Placed is the value to record as
+	// model.Deployment.PlacedOn. It lists the units' clusters in the same order, mixed with the entries that are kept
+	// for clusters that are no longer registered.
 	Units  []model.DeploymentUnit
 	Placed []model.PlacedCluster
-	// Vacant are the units that would be in those open places. They must not be created.
-	Vacant []model.DeploymentUnit
-	// UnknownEnvs are targets that are now neither a cluster nor an environment. Nothing new is
-	// planned for them, but their places are kept. StoodIn lists the ones that have stand-ins.
-	UnknownEnvs []string
-	StoodIn     []string
+	// VacantUnits are the units that the unregistered clusters in Placed would have. They must not be created.
+	VacantUnits []model.DeploymentUnit
+	// UnknownEnvs are targets that are now neither a cluster nor an environment. Nothing new is planned for them, but
+	// their entries in Placed are kept. UnknownWithStandIn lists those of them that have stand-in clusters.
+	UnknownEnvs        []string
+	UnknownWithStandIn []string
 	// Stranded are clusters that the deployment should leave and cannot: they
 	// are drained or avoided, and no other cluster fits. They stay selected.
 	Stranded []string
-	// Stays explains why the deployment cannot leave them.
-	Stays string
+	// StrandedReason explains why the deployment cannot leave the Stranded clusters.
+	StrandedReason string
 	// Shortfall explains why fewer clusters were selected than needed. It is empty if there are
 	// enough.
 	Shortfall    string
@@ -137,41 +142,44 @@ type Plan struct {
 	// Functions are the functions that the deployment names, or else those that its class binds,
 	// before scaling for the requested throughput. Their secrets have short names.
 	Functions []model.FunctionDeploymentSpec
-	// Grid and Overrides are the deployment's odgm and env_overrides. ClassSpec is its class, and Bindings
-	// names the bindings of that. All are in the form that was planned, which follows the wording of
-	// Input.Before.
+	// Grid and Overrides are the deployment's odgm and env_overrides. ClassSpec is its class, and Bindings are the
+	// names of the class's bindings. All are in the form that was planned, which keeps the spelling and order of
+	// Input.LastRevision where the meaning is the same.
 	Grid      *model.ODGMDataSpec
 	Overrides map[string]model.EnvOverride
 	ClassSpec model.Class
 	Bindings  []string
-	// Verdicts covers all clusters, including unregistered ones that places refer to, sorted by
-	// name. It is set only with Input.Explain.
+	// Verdicts explains for each cluster why it was selected or not, sorted by name. It includes the unregistered
+	// clusters that PlacedOn refers to. It is set only with Input.Explain.
 	Verdicts []model.ClusterVerdict
-	// Deployment is the planned deployment, and Class (PACKAGE.CLASS) is what it runs. Stateful
+	// Deployment is the key of the planned deployment, and Class (PACKAGE.CLASS) is the class that it runs. Stateful
 	// means that its units hold objects.
 	Deployment, Class string
 	Stateful          bool
-	// Allowed is the generation up to which a user has allowed this plan to lose the objects of
-	// units, or 0; see Allowance. Stakes are the units whose objects it would lose without
-	// permission; Keep fills them in.
-	Allowed uint64
-	Stakes  []Stake
-	// Leaving are units that are deleted as soon as other units of the plan have their objects;
-	// Keep fills them in.
-	Leaving []Stake
-	// Blocked are the clusters whose unit waits for access to Kubernetes, to get its secrets.
-	// NoAccess explains this to users; it is empty while access may still be detected in all of
-	// them. Keep fills in both.
-	Blocked  []string
-	NoAccess string
-	// Undetected are the selected clusters in which access may still be detected, if there are secrets.
-	Undetected []string
-	// KeptOut are the sites that match placement.everywhere, but take no new unit.
-	KeptOut []string
-	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
+	// LossAllowedUpTo is the generation up to which a user has allowed this plan to lose the objects of units, or 0;
+	// see LossPermission. UnitsAtStake are the units whose objects the plan would lose without permission;
+	// MatchRecorded fills them in.
+	LossAllowedUpTo uint64
+	UnitsAtStake    []UnitAtStake
+	// AwaitingHandover lists the units that are deleted as soon as other units of the plan have received their objects.
+	// MatchRecorded fills it in.
+	AwaitingHandover []UnitAtStake
+	// Blocked are the clusters whose unit needs secrets, and so waits until we have access to the cluster's Kubernetes.
+	// BlockedReason explains this to users; it is empty while access may still be detected in all of them.
+	// MatchRecorded fills in both.
+	Blocked       []string
+	BlockedReason string
+	// AccessUndetected lists the selected clusters for which a probe may still find access to Kubernetes. It is set
+	// only if the deployment has secrets.
+	AccessUndetected []string
+	// ExcludedSites are the sites that match placement.everywhere but get no new unit, because of a cordon, a lack of
+	// capacity or an affinity term.
+	ExcludedSites []string
+	// ShardType is the shard type that is used if the deployment sets none. It is Input.ShardType, or "raft" for a new
+	// class with STRONG consistency in one cluster.
 	ShardType string
-	// Defaults are those to record for the deployment. VolumeUndecided means that a forecast can't tell yet whether they
-	// will give it a volume.
+	// Defaults are the default settings to record for the deployment. VolumeUndecided is set only with
+	// Input.PreviewOnly, and means that it is not known yet whether the deployment gets a volume by default.
 	Defaults        model.DeploymentDefaults
 	VolumeUndecided bool
 	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the
@@ -180,12 +188,14 @@ type Plan struct {
 	StartedInMemory bool
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
-	// Selection is the SiteSelection of a deployment that runs everywhere, and otherwise empty. Reselects means
-	// that another one is recorded, and DropsSites that this removes sites with objects; Keep fills that in.
-	Selection             string
-	Reselects, DropsSites bool
-	// AllowedInSites is Allowed for the sites that stay. It outlasts the coming and going of other sites.
-	AllowedInSites uint64
+	// SiteSelection is a digest of the settings that select the sites of a deployment that runs everywhere, and
+	// otherwise empty. SelectionChanged means that it differs from the recorded digest. DropsSites means that this
+	// change removes sites with objects; MatchRecorded fills that in.
+	SiteSelection                string
+	SelectionChanged, DropsSites bool
+	// SiteLossAllowedUpTo is like LossAllowedUpTo, but applies only to the sites that stay in the plan. It remains
+	// valid when other sites join or leave.
+	SiteLossAllowedUpTo uint64
 }
 
 // The values of model.PlanChange.Action.
@@ -193,7 +203,7 @@ const (
 	ChangeCreate  = "create"
 	ChangeKeep    = "keep"
 	ChangeReplace = "replace"
-	// ChangeInPlace: the unit stays and runs something else.
+	// ChangeInPlace means that the unit keeps its id and its data grid, and its functions are updated.
 	ChangeInPlace = "change"
 	ChangeRemove  = "remove"
 )
@@ -213,7 +223,7 @@ const (
 
 // Error explains why there is no plan. Existing units stay as they are.
 type Error struct {
-	// Reason is one of the constants above; Message is for people.
+	// Reason is one of the Reason constants of this package or of package model. Message is for people.
 	Reason  string
 	Message string
 	// NeedsAccess means that a cluster was passed over because secrets need access to its Kubernetes.

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// buildUnits builds the units of the places. vacant are the units of places that are only kept
-// open.
+// buildUnits builds a unit for each selected cluster. The units of clusters that are no longer registered are returned
+// separately, in vacant. least is the number of replicas that the requested throughput needs.
 func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeploymentSpec) (units, vacant []model.DeploymentUnit, least uint32, notes []string) {
 	least = replicas(w.d.NFRRequirements, len(w.places), w.policy.ReplicaThroughput)
 	functions, notes := unitFunctions(resolved, w.d.Replicas, least)
@@ -39,7 +39,7 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 		unit := common
 		unit.ODGM = &own
 		unit.TargetEnv, unit.TargetCluster = name, name
-		unit.SelectedTemplate, _ = wordedFor(w, p, w.d.EnvTemplates)
+		unit.SelectedTemplate, _ = settingFor(w, p, w.d.EnvTemplates)
 		differs, noted := w.override(p, &unit, resolved, least)
 		notes = append(notes, noted...)
 		unit.ID = unitID(shared, unit, p.nodeIDs, differs)

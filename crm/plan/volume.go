@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The options with which a data grid writes to disk.
+// These are the names and values of the options that make a data grid write to disk.
 const (
 	backendOption, diskBackend = "storage_backend", "fjall"
 	pathOption, defaultPath    = "storage_path", model.VolumeMount + "/odgm"
@@ -22,7 +22,8 @@ const (
 // NeverPlaced reports whether a deployment has not had its first plan yet.
 func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
 
-// makePersistent plans a class on a volume if it can have one. Otherwise it runs in memory, unless it insists.
+// makePersistent plans a class on a volume if it can have one. Otherwise it plans the class in memory, or returns an
+// error if the class must have a volume (insistsOnVolume).
 func makePersistent(in Input, class model.Class) (Plan, error) {
 	why := volumeObstacle(&in.Deployment, class)
 	if insistsOnVolume(&in.Deployment, class) {
@@ -52,13 +53,15 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 	return p, err
 }
 
-// insistsOnVolume reports whether persistent: true rules out memory. For older deployments it does not.
+// insistsOnVolume reports whether a class must not fall back to memory. That is the case if it sets persistent: true,
+// and the deployment has Defaults.Safe, which older deployments lack.
 func insistsOnVolume(d *model.Deployment, class model.Class) bool {
 	return d.Defaults.Safe && class.IsPersistent()
 }
 
-// WaitsForVolume reports whether the plan has a volume that is never given up for memory.
-func (p *Plan) WaitsForVolume() bool {
+// RequiresVolume reports whether the plan's units wait for their volume, instead of falling back to memory if the
+// cluster provides none.
+func (p *Plan) RequiresVolume() bool {
 	v := p.Volume()
 	return v != nil && (v.Request != nil || p.Everywhere() || p.Defaults.Safe && p.ClassSpec.IsPersistent())
 }
@@ -90,28 +93,28 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 		return severalClusters, nil
 	}
 	switch c := in.cluster(p.Units[0].TargetCluster); {
-	case c.Capabilities.Seen(), in.Deployment.VolumeClaim != "":
+	case c.Capabilities.HasKubernetesAccess(), in.Deployment.VolumeClaim != "":
 		return "", nil
 	case p.Units[0].HasSecrets():
 		return "", nil // it waits for access anyway
-	case c.Undetected:
+	case c.AccessUndetected:
 		return "", awaitVolumeFacts(c.Name)
 	case !c.Capabilities.Platform:
 		return fmt.Sprintf("cluster %s does not support volumes", c.Name), nil
-	case p.WaitsForVolume():
+	case p.RequiresVolume():
 		return "", nil // it waits for access
 	default:
 		return fmt.Sprintf("there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s", c.Name), nil
 	}
 }
 
-// cluster returns a cluster that has a planned unit.
+// cluster returns the named cluster of the input. The cluster must exist, as that of a planned unit does.
 func (in *Input) cluster(name string) *Cluster {
 	return &in.Clusters[slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == name })]
 }
 
-// backToVolume plans from the cluster that has the volume, as long as a move away from it is
-// unfinished. So the move is canceled when its cause disappears.
+// backToVolume returns an input in which the deployment is still placed in the cluster that has its volume, if a move
+// away from that cluster is unfinished. So the move is canceled when its cause disappears.
 func backToVolume(in Input) Input {
 	if placed := in.Deployment.PlacedOn; len(placed) == 1 && placed[0].Replaces != "" && placed[0].For == "" {
 		home := placed[0]
@@ -123,15 +126,15 @@ func backToVolume(in Input) Input {
 	return in
 }
 
-// ClaimOf returns the name of a deployment's claim. The name must never change: a deployment that
+// ClaimNameOf returns the name of a deployment's PersistentVolumeClaim. The name must never change: a deployment that
 // is applied again uses it to find its objects.
-func ClaimOf(d *model.Deployment) string {
+func ClaimNameOf(d *model.Deployment) string {
 	return idBase(d.Key) + "-" + shortHash(sha256.Sum256(fmt.Appendf(nil, "%q %q %q", d.Key, d.PackageName, d.ClassKey)))
 }
 
 func volumeOf(d *model.Deployment, grid *model.UnitODGM) *model.UnitVolume {
 	v := &model.UnitVolume{
-		Claim: ClaimOf(d), Path: path.Clean(cmp.Or(grid.Options[pathOption], defaultPath)),
+		Claim: ClaimNameOf(d), Path: path.Clean(cmp.Or(grid.Options[pathOption], defaultPath)),
 		Collections: grid.Collections, Partitions: 1,
 	}
 	if grid.PartitionCount != nil {
@@ -161,10 +164,10 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 	}
 }
 
-// isolate makes a data grid keep its objects to itself.
+// isolate configures a data grid not to replicate its objects to other data grids.
 func isolate(grid *model.UnitODGM) {
 	grid.ShardType, grid.ReplicaCount = new(ownShardsOnly), new(uint32(1))
-	// Gateways keep calling a peer that is gone.
+	// Default to Zenoh's client mode. In peer mode, gateways keep calling a data grid after it is gone.
 	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
 }
 
@@ -183,8 +186,9 @@ func (p *Plan) Volume() *model.UnitVolume {
 	return p.Units[0].Volume
 }
 
-// TakesOver reports whether the plan's unit keeps all objects on the volume of a recorded unit.
-func (p *Plan) TakesOver(record *model.UnitStatus) bool {
+// TakesOverVolume reports whether the planned unit in the same cluster reuses the volume of a recorded unit, with all
+// its objects.
+func (p *Plan) TakesOverVolume(record *model.UnitStatus) bool {
 	return p.Volume().Covers(record.Volume) && p.UnitIn(record.Cluster) != nil
 }
 
@@ -219,7 +223,7 @@ func (p *Plan) ObjectsText() string {
 		return ""
 	case p.VolumeUndecided:
 		return "on a volume if the cluster has them, which is known after its first answer; otherwise in memory"
-	case len(p.Units) > 1 && Copies(&p.Units[0]):
+	case len(p.Units) > 1 && ReplicatesObjects(&p.Units[0]):
 		return "in memory, copied between the data grids if the clusters' routers are linked; they are lost with the last pod that has them"
 	}
 	return "in memory; they are lost when the pod of their data grid stops"

@@ -12,8 +12,8 @@ func inputWithState(state model.StateSpecification, targets ...string) Input {
 	return Input{
 		Package:    model.Package{Name: "shop", Classes: []model.Class{{Key: "Cart", StateSpec: &state}}},
 		Deployment: model.Deployment{Key: "cart", PackageName: "shop", ClassKey: "Cart", TargetEnvs: targets},
-		Clusters:   []Cluster{{Name: "a", Capabilities: seen}, {Name: "b", Capabilities: seen}, {Name: "new", Undetected: true}},
-		ShardType:  CopyingShards,
+		Clusters:   []Cluster{{Name: "a", Capabilities: seen}, {Name: "b", Capabilities: seen}, {Name: "new", AccessUndetected: true}},
+		ShardType:  ReplicatingShardType,
 	}
 }
 

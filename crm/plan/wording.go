@@ -18,13 +18,13 @@ const defaultPort = 80
 // reword rewrites a deployment and its class in the wording of the last revision, wherever the
 // meaning is the same. The original values are not modified.
 func (in *Input) reword(class *model.Class) {
-	if in.Before == nil {
+	if in.LastRevision == nil {
 		return
 	}
-	before := &in.Before.Deployment
+	before := &in.LastRevision.Deployment
 	in.Deployment.ODGM = rewordGrid(in.Deployment.ODGM, before.ODGM)
 	in.Deployment.EnvOverrides = rewordOverrides(in.Deployment.EnvOverrides, before.EnvOverrides)
-	order := in.Before.Bindings
+	order := in.LastRevision.Bindings
 	if order == nil && len(in.Deployment.Functions) == 0 {
 		order = bindingsBy(class.FunctionBindings, before.Functions)
 	}
@@ -86,12 +86,13 @@ func inOrder[T any](list []T, names []string, name func(T) string) []T {
 	return sorted
 }
 
-// rewordFunctions is reword for the functions that were resolved.
+// rewordFunctions returns the functions in the order and spelling of the last revision, wherever the meaning is the
+// same.
 func (in *Input) rewordFunctions(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
-	if in.Before == nil {
+	if in.LastRevision == nil {
 		return functions
 	}
-	before := in.Before.Deployment.Functions
+	before := in.LastRevision.Deployment.Functions
 	key := func(f model.FunctionDeploymentSpec) string { return f.FunctionKey }
 	names := make([]string, len(before))
 	for i := range before {
@@ -121,8 +122,8 @@ func rewordFunction(f model.FunctionDeploymentSpec, before *model.FunctionDeploy
 	return f
 }
 
-// rewordProvision uses the wording of before for equal amounts, and omits the defaults that before
-// omits.
+// rewordProvision returns p in the spelling of before: equal quantities are written as in before, and the default port
+// is omitted if before omits it.
 func rewordProvision(p, before *model.ProvisionConfig) *model.ProvisionConfig {
 	if p == nil && before == nil {
 		return nil
@@ -156,7 +157,8 @@ func sameAmount(a, b *model.Quantity) bool {
 	return errA == nil && errB == nil && one == other
 }
 
-// rewordDefault returns before if both values mean the same. A nil value stands for usual.
+// rewordDefault returns before if it means the same as the value is, and otherwise is. A nil value stands for the
+// default, usual.
 func rewordDefault[T comparable](is, before *T, usual T) *T {
 	if valueOr(is, usual) == valueOr(before, usual) {
 		return before
@@ -172,8 +174,8 @@ func valueOr[T any](v *T, usual T) T {
 	return *v
 }
 
-// rewordGrid is reword for the data grid spec. The order of collections only affects the numbers of
-// their shards.
+// rewordGrid returns a data grid spec in the order and spelling of before, wherever the meaning is the same. The order
+// of collections has no meaning; it only affects the numbers of their shards.
 func rewordGrid(grid, before *model.ODGMDataSpec) *model.ODGMDataSpec {
 	worded := valueOr(grid, model.ODGMDataSpec{})
 	was := valueOr(before, model.ODGMDataSpec{})

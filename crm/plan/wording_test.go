@@ -62,7 +62,7 @@ func (w *wish) grid(change func(g *model.ODGMDataSpec)) {
 // plan plans the wish after a revision.
 func (w *wish) plan(t testing.TB, before *model.Revision) Plan {
 	t.Helper()
-	return mustMake(t, Input{Deployment: w.d, Package: w.pkg, Clusters: named("a", "b"), Before: before})
+	return mustMake(t, Input{Deployment: w.d, Package: w.pkg, Clusters: named("a", "b"), LastRevision: before})
 }
 
 // revised is the revision that comes of a plan; one of an earlier release has no order of

@@ -48,20 +48,20 @@ func (r *Relay) DialGuard(ctx context.Context, grid model.RunningGrid) (conn net
 	return conn, report, err
 }
 
-// askGrid is like askPods, but takes none of the cluster's slots: a class that hangs would hold them
-// all. The API limits these requests by deployment.
+// askGrid is like askPods, but it does not count against the cluster's limit of concurrent queries, because one class
+// that hangs would use up that limit. The API limits these requests per deployment instead.
 func askGrid[T any](r *Relay, cluster string, question func(crm.Pods) (T, error)) (none T, _ error) {
 	client, known := r.fleet.Client(cluster)
 	if !known {
-		return none, refusal(cluster, errNoClient)
+		return none, toAPIError(cluster, errNoClient)
 	}
-	able := crm.Reach(client).Pods
+	able := crm.AccessOf(client).Pods
 	if able == nil {
-		return none, refusal(cluster, r.whyNoPods(cluster))
+		return none, toAPIError(cluster, r.whyNoPods(cluster))
 	}
 	value, err := question(able)
 	if errors.As(err, new(*crm.CallError)) {
-		err = refusal(cluster, err)
+		err = toAPIError(cluster, err)
 	}
 	return value, err
 }

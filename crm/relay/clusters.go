@@ -14,15 +14,16 @@ type ClusterInventory interface {
 	Infos() []model.ClusterInfo
 	// Cluster returns one cluster, and false when it does not exist.
 	Cluster(name string) (inventory.ClusterView, bool)
-	// Ailments returns the ailment of each deployment that has one in a cluster.
+	// Ailments returns a reason code for each deployment that needs attention in a cluster.
 	Ailments(cluster string) []string
-	// WaitFor returns when the view includes the index, or ctx ends.
+	// WaitFor blocks until the view includes the given Raft log index, or until ctx ends.
 	WaitFor(ctx context.Context, index uint64) error
 }
 
 // Prober has fresher information about the clusters than the records.
 type Prober interface {
-	// View returns a cluster's health as readers should see it.
+	// View returns a cluster's health as the API should show it. recorded is the stored health, and lastContact is how
+	// long ago this node heard from the leader.
 	View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth
 	// Refresh asks the cluster's CRM now.
 	Refresh(ctx context.Context, cluster string) (model.ClusterHealth, error)
@@ -71,7 +72,7 @@ func (c *Clusters) Spec(name string) (model.Cluster, bool) {
 	return view.Spec, ok
 }
 
-// WaitFor returns when the view includes the index, or ctx ends.
+// WaitFor blocks until the view includes the given Raft log index, or until ctx ends.
 func (c *Clusters) WaitFor(ctx context.Context, index uint64) error {
 	return c.inventory.WaitFor(ctx, index)
 }

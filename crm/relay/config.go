@@ -15,7 +15,7 @@ type Config struct {
 	Parallel int
 	// PerCluster is the limit of concurrent queries per cluster.
 	PerCluster int
-	// MaxLists is the limit of concurrent queries to all clusters; further queries wait.
+	// MaxLists limits how many queries that fan out to several clusters may run at once. Further queries wait.
 	MaxLists int
 	// PageSize is the number of records per call. MaxRecords is the limit per cluster.
 	PageSize   int

@@ -15,7 +15,8 @@ var (
 	errBusy     = errors.New("too many queries to it are waiting")
 )
 
-// Classes of failures that do not come from a call.
+// These are the values of model.ClusterFailure.Class that the relay assigns itself, instead of taking them from a
+// failed CRM call.
 const (
 	classNoClient = "no_client"
 	classBusy     = "busy"

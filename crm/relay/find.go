@@ -110,7 +110,7 @@ func (r *Relay) locations(id, cluster string) (locations []location, failed []mo
 	return locations, failed, err
 }
 
-// unique keeps one place per cluster.
+// unique keeps the first location of each cluster.
 func unique(locations []location) []location {
 	seen := map[string]bool{}
 	kept := locations[:0]

@@ -28,7 +28,7 @@ func (r *Relay) whyNoPods(cluster string) error {
 // askPods is like ask, for a query that needs access to the cluster's Kubernetes.
 func askPods[T any](ctx context.Context, r *Relay, cluster string, question func(context.Context, crm.Pods) (T, error)) (T, error) {
 	o := ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none T, _ error) {
-		if pods := crm.Reach(client).Pods; pods != nil {
+		if pods := crm.AccessOf(client).Pods; pods != nil {
 			return question(ctx, pods)
 		}
 		return none, r.whyNoPods(cluster)
@@ -36,8 +36,8 @@ func askPods[T any](ctx context.Context, r *Relay, cluster string, question func
 	return o.value, o.err
 }
 
-// refusal converts an error of askPods for API clients.
-func refusal(cluster string, err error) error {
+// toAPIError converts an error of askPods or askGrid into an error for API clients.
+func toAPIError(cluster string, err error) error {
 	failure := Failure(cluster, err)
 	var message string
 	switch class := crm.ClassOf(err); {
@@ -53,25 +53,26 @@ func refusal(cluster string, err error) error {
 	return &model.Error{Code: model.CodeConflict, Message: message, Document: "cluster/" + cluster}
 }
 
-// CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and claim
-// is one that is bound or restored. Both are zero if the cluster does not answer.
+// CheckVolume asks a unit's cluster whether the unit can get its volume. obstacle says why it cannot. claim is the
+// unit's PersistentVolumeClaim, if that is already bound or restored. Both are zero if the cluster does not answer.
 func (r *Relay) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim) {
 	claim, err := askPods(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.Pods) (model.BoundClaim, error) {
 		return c.CheckVolume(ctx, crm.Origin{}, unit)
 	})
-	return crm.NoVolume(err), claim
+	return crm.NoVolumeReason(err), claim
 }
 
-// Restart replaces the pod of a unit's data grid, which must be on a volume. Like the next two methods, it makes many
-// requests, so only ctx limits its time.
+// Restart replaces the pod of a unit's data grid, which must be on a volume. known is the image that PrepareRestart has
+// returned, or "". Restart, PrepareRestart and UpgradeAgent make many requests, so only ctx limits their time.
 func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus, known string) error {
 	_, err := askGrid(r, unit.Cluster, func(c crm.Pods) (any, error) {
-		return nil, c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID), known)
+		return nil, c.RestartDataGrid(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID), known)
 	})
 	return err
 }
 
-// PrepareRestart tells what Restart would change, and has a new image pulled.
+// PrepareRestart reports what Restart would change. If the data grid would get a new image, PrepareRestart also makes
+// its machine pull that image.
 func (r *Relay) PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error) {
 	return askGrid(r, unit.Cluster, func(c crm.Pods) (model.RestartPlan, error) {
 		return c.PrepareRestart(ctx, cmp.Or(unit.CRMID, unit.ID), known)
@@ -89,12 +90,12 @@ func (r *Relay) ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (mo
 		return c.ClaimsForRestore(ctx, unit.CRMID)
 	})
 	if err != nil {
-		return claims, refusal(unit.Cluster, err)
+		return claims, toAPIError(unit.Cluster, err)
 	}
 	return claims, nil
 }
 
-// Restoration returns the steps of a restore in a cluster.
+// Restoration returns the object that carries out the steps of a restore in a cluster's Kubernetes.
 func (r *Relay) Restoration(cluster string, target kube.RestoreTarget) (*kube.Restoration, error) {
 	return askGrid(r, cluster, func(c crm.Pods) (*kube.Restoration, error) { return c.Restoration(target), nil })
 }

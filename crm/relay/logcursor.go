@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// logPosition identifies the last line of a pod that a client got. A time alone can't do that:
-// container runtimes give several lines one time, and stamp the two output streams separately, so
-// that times also go back a little.
+// logPosition identifies the last log line of a pod that a client has received. A timestamp alone is not enough:
+// container runtimes give several lines the same timestamp, and they stamp stdout and stderr separately, so timestamps
+// can go back a little.
 type logPosition struct {
 	time time.Time
 	// text is the checksum of the line. count says how many lines up to here have this time and
@@ -22,7 +22,7 @@ type logPosition struct {
 	text, count uint32
 }
 
-// logOverlap is how far the time of a line may be before the time of an earlier line.
+// logOverlap is how much older a line's timestamp may be than the timestamp of a line before it.
 const logOverlap = 2 * time.Second
 
 // endOf returns the position of the last line.
@@ -44,7 +44,8 @@ func (p logPosition) matches(line model.LogLine) bool {
 // rest returns the lines after the position. If the position is not among the lines, it returns
 // them all, and false.
 func (p logPosition) rest(lines []model.LogLine) (rest []model.LogLine, found bool) {
-	// The limit on lines may have cut some of the equal ones. Then the last one counts.
+	// Look for the count-th line with this time and text. The limit on lines may have cut off some of these duplicates;
+	// the last remaining duplicate is then used.
 	rest, left := lines, p.count
 	for i := 0; i < len(lines) && left > 0; i++ {
 		if p.matches(lines[i]) {
@@ -65,8 +66,8 @@ const (
 	detailBit       = 1 << 63
 )
 
-// encode keeps the entries of the given pods. It also keeps the newest other entries, because their
-// cluster may answer again. The result must fit into a query parameter.
+// encode returns the cursor as text. It includes the positions of the given pods, and the newest positions of other
+// pods, because their clusters may answer again. The result must fit into a query parameter.
 func (c logCursor) encode(pods []*podLog) string {
 	var raw []byte
 	others := 0

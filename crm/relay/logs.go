@@ -21,10 +21,10 @@ import (
 type podLog struct {
 	kube.LogRequest
 	cluster string
-	// position is the end of what the client has; read moves it past lines.
+	// position is the last line that the client has received. The method read advances it to the end of the new lines.
 	position logPosition
 	lines    []model.LogLine
-	// gap is true if lines before these are missing.
+	// gap is true if some lines between the client's position and the new lines are missing.
 	gap bool
 	err error
 }
@@ -42,11 +42,13 @@ func (p *podLog) read(ctx context.Context, c crm.Pods, following bool) error {
 	var found bool
 	p.lines, found = p.position.rest(all)
 	cut = !found && (cut || following && len(all) == p.Tail)
-	if following && !found && !cut && !p.Previous && (known || p.Troubled) {
-		// The container may have been restarted since, and its last lines matter most.
+	if following && !found && !cut && !p.Previous && (known || p.Unhealthy) {
+		// The container may have restarted since the last request. The last lines of the previous container matter
+		// most, so read its log too.
 		request := p.LogRequest
 		request.Previous = true
-		// Until the next container starts, Kubernetes gives the same log for both.
+		// Until the next container starts, Kubernetes returns the same log for the current and the previous container.
+		// Do not add it twice.
 		if earlier, _, err := c.Log(ctx, request); err == nil && len(earlier) > 0 && (len(all) == 0 || earlier[0] != all[0]) {
 			var last []model.LogLine
 			last, found = p.position.rest(earlier)
@@ -97,9 +99,9 @@ func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQ
 	for _, p := range pods {
 		if call, is := errors.AsType[*crm.CallError](p.err); is && (call.Status == http.StatusUnprocessableEntity || call.Class == crm.ClassNotFound) {
 			// The container has not started, has never restarted, or is gone.
-			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Message, kube.RefusesText))
+			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Message, kube.RefusalPrefix))
 		} else if p.err != nil {
-			failures = append(failures, refusal(p.cluster, p.err))
+			failures = append(failures, toAPIError(p.cluster, p.err))
 			continue
 		}
 		answered = true
@@ -144,10 +146,10 @@ func (r *Relay) logPods(ctx context.Context, units []model.UnitStatus, dataGrid 
 	var healthy []*podLog
 	for i := range units {
 		if errs[i] != nil && crm.ClassOf(errs[i]) != crm.ClassNotFound {
-			failures = append(failures, refusal(units[i].Cluster, errs[i]))
+			failures = append(failures, toAPIError(units[i].Cluster, errs[i]))
 		}
 		for _, source := range sources[i] {
-			if p := (&podLog{LogRequest: kube.LogRequest{LogSource: source}, cluster: units[i].Cluster}); source.Troubled {
+			if p := (&podLog{LogRequest: kube.LogRequest{LogSource: source}, cluster: units[i].Cluster}); source.Unhealthy {
 				pods = append(pods, p)
 			} else {
 				healthy = append(healthy, p)

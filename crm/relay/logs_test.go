@@ -47,7 +47,7 @@ func (k *kubelet) write(millis int, texts ...string) {
 	}
 }
 
-func (k *kubelet) restart() { k.previous, k.current, k.pods[0].Troubled = k.current, nil, true }
+func (k *kubelet) restart() { k.previous, k.current, k.pods[0].Unhealthy = k.current, nil, true }
 
 // follower follows the logs of one unit.
 type follower struct {

@@ -31,11 +31,11 @@ type Relay struct {
 	inventory Inventory
 	cfg       Config
 	slots     slots
-	// lists has one slot for each running query to all clusters.
+	// lists is a semaphore that limits the concurrent queries that fan out to several clusters.
 	lists chan struct{}
 }
 
-// New creates a reader; cfg must be valid. It does no I/O.
+// New creates a Relay; cfg must be valid. It does no I/O.
 func New(fleet Fleet, inv Inventory, cfg Config) *Relay {
 	return &Relay{
 		fleet: fleet, inventory: inv, cfg: cfg,
@@ -113,12 +113,12 @@ func (r *Relay) pages(ctx context.Context, cluster string, client crm.Client, q 
 				continue
 			}
 			seen[record.ID] = true
-			if record = normal(record, cluster); selects(q, record, view.Spec.Environments) {
+			if record = normalizeRecord(record, cluster); selects(q, record, view.Spec.Environments) {
 				records = append(records, record)
 			}
 		}
-		// The CRM's page limit may be below ours. A short page is the last one only if no recorded
-		// unit is missing and the previous page was not short too.
+		// The CRM's page limit may be lower than ours. So a short page counts as the last one only if the previous page
+		// was full, and we have seen at least as many units as are recorded for the cluster.
 		wasShort := short
 		short = len(page) < r.cfg.PageSize
 		switch {
@@ -148,7 +148,7 @@ func finished(records []model.DeploymentRecord) []model.DeploymentRecord {
 func (r *Relay) Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error) {
 	return find(ctx, r, id, cluster, func(ctx context.Context, at location, client crm.Client) (model.DeploymentRecord, error) {
 		record, err := client.Record(ctx, crm.Origin{}, at.id)
-		return normal(record, at.cluster), err
+		return normalizeRecord(record, at.cluster), err
 	})
 }
 
@@ -159,7 +159,7 @@ func (r *Relay) Status(ctx context.Context, id, cluster string) (model.CRMStatus
 	})
 }
 
-// Topology asks a cluster for its data plane; "" means the default cluster.
+// Topology asks a cluster's CRM for the graph of its data plane. An empty name means the default cluster.
 func (r *Relay) Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error) {
 	if cluster != "" {
 		if _, known := r.inventory.Cluster(cluster); !known {

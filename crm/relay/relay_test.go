@@ -411,7 +411,7 @@ func TestGetDoesNotWaitForHungClusters(t *testing.T) {
 
 func TestSelects(t *testing.T) {
 	t.Parallel()
-	record := normal(model.DeploymentRecord{ID: "u", PackageName: "shop", ClassKey: "shop.Cart", TargetEnvironment: "ns",
+	record := normalizeRecord(model.DeploymentRecord{ID: "u", PackageName: "shop", ClassKey: "shop.Cart", TargetEnvironment: "ns",
 		Status: model.DeploymentRecordStatus{Condition: "Running", Phase: "RUNNING"}}, "edge-1")
 	short := record
 	short.ClassKey = "Cart"

@@ -6,13 +6,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// amend applies to History what the update says about the revisions before it, and returns those that have changed.
-// A new rejection is empty, because only the leader knows its time.
-func (s *Subject) amend(update *model.Revision, all subjects) (amended []model.Revision) {
+// amend updates s.History with the effect of the newest revision on earlier ones: a rollback rejects revisions, and an
+// urgent fix demotes a provisionally good one. It returns the changed revisions. A new Rejection is left empty, because
+// only the leader knows its time.
+func (s *DeploymentInput) amend(update *model.Revision, all subjects) (amended []model.Revision) {
 	if update.Revision != s.Deployment.Revision {
 		amended = s.rejectedBy(update, all)
 	} else if update.LiftsWindows {
-		amended = s.History.doubtedByAFix()
+		amended = s.History.demotedByUrgentFix()
 	}
 	if len(amended) > 0 {
 		s.History = slices.Clone(s.History)
@@ -23,8 +24,9 @@ func (s *Subject) amend(update *model.Revision, all subjects) (amended []model.R
 	return slices.DeleteFunc(amended, isPlaceholder)
 }
 
-// rejectedBy returns the revisions that a new one undoes. A revision that never ran says nothing about its content.
-func (s *Subject) rejectedBy(update *model.Revision, all subjects) (rejected []model.Revision) {
+// rejectedBy returns the revisions that a new rollback revision undoes, marked as rejected. A revision that never ran
+// is not rejected, because nothing is known about its content.
+func (s *DeploymentInput) rejectedBy(update *model.Revision, all subjects) (rejected []model.Revision) {
 	target := s.History.Find(s.History.restores(update))
 	if target == nil {
 		return nil
@@ -40,15 +42,16 @@ func (s *Subject) rejectedBy(update *model.Revision, all subjects) (rejected []m
 	return rejected
 }
 
-// MayReject reports whether a failed check rejects a revision. It does not if there is nothing else to return to.
+// MayReject reports whether a failed check should mark a revision as rejected. It should only if there is a good
+// revision with other content to go back to.
 func (h History) MayReject(r *model.Revision) bool {
 	good := h.Good()
 	return good != nil && !r.HasContentOf(good)
 }
 
-// doubtedByAFix returns the revision that is no longer good, because its successor is urgent. A failure of the fix
-// would otherwise give it to clusters that never had it.
-func (h History) doubtedByAFix() []model.Revision {
+// demotedByUrgentFix returns the provisionally good revision, if any, with its good status removed, because an urgent
+// fix follows it. Otherwise a rollback of the fix would give that revision to clusters that never ran it.
+func (h History) demotedByUrgentFix() []model.Revision {
 	for i, r := range slices.Backward(h) {
 		switch {
 		case r.Revision == r.Group.Since: // the members have no earlier revision in common

@@ -9,18 +9,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Baseline is a member's part of the first revision of a group that running deployments have joined. It has the
-// member's good content, so it changes no unit.
+// Baseline is one member's part of the first revision of a group that running deployments have joined. It has the
+// content of the member's good revision, so it changes no unit.
 type Baseline struct {
-	// Revision lacks its time and its author.
+	// Revision is the revision to store. Its creation time and its author are not set yet.
 	Revision model.Revision
-	// Status is the status to record with it.
+	// Status is the rollout status to record together with Revision.
 	Status *model.RolloutStatus
 }
 
-// Baselines returns the members' parts of a baseline, or nil if none is due. A member that has no revision yet gets no
-// part. It reads only the deployments, their packages and their histories.
-func Baselines(members []Subject) []*Baseline {
+// Baselines returns a Baseline for each member of a group, or nil if the group needs no baseline revision. The entry of
+// a member that has no revision yet is nil. Baselines reads only the members' deployments, packages and histories.
+func Baselines(members []DeploymentInput) []*Baseline {
 	all := subjects(members)
 	if all.areAligned() {
 		return nil
@@ -34,7 +34,7 @@ func Baselines(members []Subject) []*Baseline {
 	if standing.GoodSince == nil {
 		return nil
 	}
-	all.mark(parts)
+	all.assignGroupRevision(parts)
 	baselines, complete := make([]*Baseline, len(all)), all.completeStatus(parts[0].Revision)
 	for i, part := range parts {
 		d := all[i].Deployment
@@ -51,8 +51,9 @@ func Baselines(members []Subject) []*Baseline {
 	return baselines
 }
 
-// goodContent returns the deployment's good revision under a new number. It is withdrawn if there is none.
-func (s *Subject) goodContent(number uint64) model.Revision {
+// goodContent returns a copy of the deployment's good revision under a new number. If there is no good revision, the
+// result is marked Withdrawn, which means that the member has no units in it.
+func (s *DeploymentInput) goodContent(number uint64) model.Revision {
 	d, good := s.Deployment, s.History.Good()
 	if good == nil || good.Withdrawn {
 		return withdrawnRevision(d, number)
@@ -66,8 +67,8 @@ func (s *Subject) goodContent(number uint64) model.Revision {
 	}
 }
 
-// completeStatus returns the status of a baseline if the rollouts of all members are complete, and otherwise nil.
-// Without it, the sites that are behind would hold up a rollout that changes nothing.
+// completeStatus returns a Complete status for the baseline revision if the rollouts of all members are complete, and
+// otherwise nil. Without that status, the sites that are behind would hold up a rollout that changes nothing.
 func (all subjects) completeStatus(number uint64) *model.RolloutStatus {
 	var status model.RolloutStatus
 	var behind, missed []string
@@ -88,14 +89,17 @@ func (all subjects) completeStatus(number uint64) *model.RolloutStatus {
 	return &status
 }
 
-// Rejoins returns the parts that deleted members have had in the group's revisions, if they are applied again with the
-// same content. The group's digest proves that. Each element is one revision, with a part or nil for each member. Such
-// a member is then only repaired. The parts lack their authors.
-func Rejoins(members []Subject) (revisions [][]*model.Revision) {
+// RejoinedParts reconstructs the revisions of group members that were deleted and then applied again with the same
+// content. The digest of each group revision proves that the content is the same. Such a member needs no new rollout;
+// its units are only recreated.
+//
+// Each element of the result is one group revision, with an entry for each member. The entry is nil for a member that
+// was not deleted. The revisions have no authors.
+func RejoinedParts(members []DeploymentInput) (revisions [][]*model.Revision) {
 	all := subjects(members)
-	old := slices.IndexFunc(all, func(s Subject) bool { return s.Deployment.Revision != 0 })
-	isNew := func(s *Subject) bool { return s.Deployment.Revision == 0 }
-	lacksPlan := func(s *Subject) bool { return isNew(s) && s.Plan == nil }
+	old := slices.IndexFunc(all, func(s DeploymentInput) bool { return s.Deployment.Revision != 0 })
+	isNew := func(s *DeploymentInput) bool { return s.Deployment.Revision == 0 }
+	lacksPlan := func(s *DeploymentInput) bool { return isNew(s) && s.Plan == nil }
 	if old < 0 || !all.any(isNew) || all.any(lacksPlan) || !all.areAligned() {
 		return nil
 	}

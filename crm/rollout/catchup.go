@@ -6,21 +6,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file says when a cluster that runs an older revision gets the good one, and what follows if that fails.
+// A catch-up gives the good revision to a cluster that runs an older one. This file decides when a catch-up begins, and
+// what follows if it fails.
 
-// catchesUp reports whether a cluster gets the good revision while its release has a hold. If the update is urgent or
-// about to come, it may be the fix for the good revision.
+// catchesUp reports whether a cluster gets the good revision while it waits for the update (the newest revision).
+// release is why it waits. There is no catch-up if the update is urgent or about to arrive, because the update may be
+// the fix for the good revision.
 func (r *round) catchesUp(c *Cluster, release Hold) bool {
 	soon := []model.RolloutCause{model.CauseWave, model.CauseUnavailable, model.CauseModules, model.CauseUnprepared}
 	isNext := slices.Contains(soon, release.Cause) && !r.optional[c]
 	return r.Passed || !isNext && !r.LiftsWindows && !r.GoodIsProvisional
 }
 
-// isUnchecked reports whether a cluster has the good revision by a catch-up, and has yet to run and to pass its check.
+// isUnchecked reports whether a cluster got the good revision by a catch-up, and its unit has yet to run and to pass
+// the check.
 func (r *round) isUnchecked(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && (r.Passed || c.Unchanged)
 	hasPassed := c.State == Running && (r.GoodCheck == nil || c.Check.Okay)
-	return c.Unchecked && hasGood && !hasPassed && c.Excuse == ""
+	return c.Unchecked && hasGood && !hasPassed && c.PriorSickness == ""
 }
 
 // checksCatchUp reports whether the good revision's check is to be called in a cluster.
@@ -28,12 +31,13 @@ func (r *round) checksCatchUp(c *Cluster) bool {
 	return r.isUnchecked(c) && c.online() && c.State == Running
 }
 
-// failsGoodCheck reports whether that check has failed. A new leader has only the record.
+// failsGoodCheck reports whether the good revision's check has failed in a cluster that is catching up. A new leader
+// has no check results yet, so the flag in the unit record counts too.
 func (r *round) failsGoodCheck(c *Cluster) bool {
 	return r.checksCatchUp(c) && (c.Check.Failures >= model.CheckFailures || c.Unit != nil && c.Unit.FailsCheck)
 }
 
-// checkCatchUp completes a step with the check of a catch-up.
+// checkCatchUp sets the fields of a step that track the check after a catch-up.
 func (r *round) checkCatchUp(c *Cluster, step *Step) {
 	if step.Begins != 0 || step.InWave {
 		step.Unchecked = step.Begins == CatchUp
@@ -41,28 +45,30 @@ func (r *round) checkCatchUp(c *Cluster, step *Step) {
 	}
 	step.Unchecked = r.isUnchecked(c)
 	if r.checksCatchUp(c) {
-		step.Checks, step.FailsCheck = true, r.failsGoodCheck(c)
+		step.CallsCheck, step.FailsCheck = true, r.failsGoodCheck(c)
 	}
 }
 
-// stillBehind reports whether a complete rollout has left a cluster behind that has not caught up yet.
+// stillBehind reports whether a complete rollout has left a cluster behind, and the cluster has not caught up yet.
 func (r *round) stillBehind(c *Cluster) bool {
-	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate() || c.aside)
+	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate() || c.setAside)
 }
 
-// isCatchingUp reports whether a cluster that was behind has its unit, which does not run yet.
+// isCatchingUp reports whether a cluster that was left behind has received its new unit, and that unit does not run
+// yet.
 func (r *round) isCatchingUp(c *Cluster) bool {
-	return r.wasBehind[c.Name] && c.changing() && c.Excuse == ""
+	return r.wasBehind[c.Name] && c.changing() && c.PriorSickness == ""
 }
 
-// failsToCatchUp reports whether such a unit fails, is overdue, or fails its check. That is only reported: a site
-// that returns after a week must not roll back a fleet.
+// failsToCatchUp reports whether the unit of a catch-up fails, misses the deadline, or fails its check. Such a failure
+// is only reported: a site that comes back after a week must not roll back the whole fleet.
 func (r *round) failsToCatchUp(c *Cluster) bool {
-	return r.isCatchingUp(c) && (c.fails() || c.For >= r.Deadline) || r.failsGoodCheck(c)
+	return r.isCatchingUp(c) && (c.fails() || c.TimeInPhase >= r.Deadline) || r.failsGoodCheck(c)
 }
 
-// catchUpFails stops the catch-ups in windows while one of them fails, because nobody is awake to do so. A failed
-// check stops all of them.
+// catchUpFails is the gate that stops further catch-ups while one is failing. A failure in a cluster with a window
+// stops the catch-ups of all clusters with windows, because nobody is awake then to intervene. A failed check stops all
+// catch-ups.
 func catchUpFails(r *round, c *Cluster, change Change) Hold {
 	if stops := r.pace.catchUpFailsCheck || r.pace.catchUpFails && c.Window != nil; change != CatchUp || !stops {
 		return Hold{}
@@ -74,5 +80,5 @@ func catchUpFails(r *round, c *Cluster, change Change) Hold {
 func (r *round) failsInWindow(c *Cluster) bool {
 	isFailing := c.online() && c.State != Running && c.State != Starting
 	fails := r.isUnchecked(c) && isFailing || !r.open && r.failsToCatchUp(c)
-	return c.Window != nil && !c.Untried && fails
+	return c.Window != nil && !c.NeverRanHere && fails
 }

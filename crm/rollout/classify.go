@@ -11,8 +11,9 @@ import (
 
 var objectsHold = Hold{model.CauseObjects, "objects would be lost", UntilUserActs}
 
-// clusters classifies the selected clusters. noGood is why the good revision has no plan, if it has none.
-func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
+// clusters builds the Cluster of each selected cluster. noGood says why the good revision has no plan, and is zero if
+// it has one.
+func (s *DeploymentInput) clusters(found *Situation, noGood Hold) []Cluster {
 	selection := cmp.Or(s.Plan, found.GoodPlan)
 	if selection == nil {
 		return nil
@@ -22,33 +23,34 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 		name := selection.Units[i].TargetCluster
 		site, c := s.Site(name), &clusters[i]
 		*c = Cluster{
-			Name: name, Link: site.Link, Silence: site.Silence, Window: site.Window, Canary: found.Policy.IsCanary(name, site.Environments),
-			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
+			Name: name, Link: site.Link, SinceLastAnswer: site.SinceLastAnswer, Window: site.Window, Canary: found.Policy.IsCanary(name, site.Environments),
+			NeverRanHere: selection.Everywhere() && plan.NeverRanIn(s.Units, name) && plan.NeverRanIn(s.StoredUnits, name), GoodHold: noGood,
 		}
 		s.classify(c, found)
 		c.Health, c.Attempt = s.healthOf(c, found), s.attemptIn(c)
-		if c.Obstacle != "" && c.ChangedFrom != 0 && !c.Suspect { // its old pods sell, so it needs no fix
+		if c.StartObstacle != "" && c.ChangedFrom != 0 && !c.RevisionSuspected { // its old pods sell, so it needs no fix
 			c.Serves, c.Down = true, false
 		}
 		hasGood := c.Has == HasGood || c.Has == HasUpdate && c.Unchanged
-		c.Misnumbered = hasGood && s.History.Rejects(c.Revision)
+		c.HasRejectedNumber = hasGood && s.History.Rejects(c.Revision)
 	}
 	return clusters
 }
 
-// classify sets the fields of a cluster that follow from its records and the two plans.
-func (s *Subject) classify(c *Cluster, found *Situation) {
+// classify sets the fields of a cluster that follow from its unit records, and from the plans of the update (the newest
+// revision) and of the good revision.
+func (s *DeploymentInput) classify(c *Cluster, found *Situation) {
 	there := plan.UnitsIn(s.Units, c.Name)
 	s.classifyUnits(c, there, found)
 	old := newestServing(there)
 	if old != nil && isBroken(old) {
-		c.Broken, c.Down, c.Link = c.online(), false, Offline
+		c.InfrastructureDown, c.Down, c.Link = c.online(), false, Offline
 	}
 	if s.Plan != nil {
 		c.UpdateHold = s.holdOf(s.Plan, c.Name, there, false)
 	}
 	if good := found.GoodPlan; good != nil {
-		// A rejected revision must not stay for the sake of other sites.
+		// Objects at risk in other sites must not keep this site on a rejected revision.
 		c.GoodHold = s.holdOf(good, c.Name, there, old != nil && (found.Policy.Rollback || s.History.Rejects(old.Revision)))
 		c.Unchanged = s.Plan != nil && good.UnitIn(c.Name).Content() == s.Plan.UnitIn(c.Name).Content()
 		c.SameAsGood = c.Unchanged
@@ -57,54 +59,57 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 }
 
 // classifyUnits sets the fields of a cluster that say whether its units serve, are down, or have a full volume.
-func (s *Subject) classifyUnits(c *Cluster, there []model.UnitStatus, found *Situation) {
+func (s *DeploymentInput) classifyUnits(c *Cluster, there []model.UnitStatus, found *Situation) {
 	for i := range there {
 		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
 		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
 		c.MayHoldObjects = c.MayHoldObjects || mayHoldObjects(&there[i])
 		if needsFix(&there[i], found.Policy.Good) {
-			c.DownIn = s.timeToRecover(&there[i], found)
-			c.Down = c.Down || c.DownIn == 0
+			c.TimeUntilDown = s.timeToRecover(&there[i], found)
+			c.Down = c.Down || c.TimeUntilDown == 0
 		}
 		if full := there[i].Fullness(); full != "" {
-			c.Full, c.Link = full, Offline
+			c.VolumeFull, c.Link = full, Offline
 		}
 	}
 }
 
 // classifyContent sets the fields of a cluster that say which revision it has. old is its newest unit that serves, or nil.
-func (s *Subject) classifyContent(c *Cluster, there []model.UnitStatus, old *model.UnitStatus, found *Situation) {
+func (s *DeploymentInput) classifyContent(c *Cluster, there []model.UnitStatus, old *model.UnitStatus, found *Situation) {
 	switch update := found.Policy.Revision; {
 	case s.has(c, s.Plan, c.UpdateHold, update, found.Policy.Passed):
-		c.Former = s.formerOf(c, found)
+		c.FormerContent = s.formerOf(c, found)
 		c.Has, c.Unchanged = HasUpdate, c.Unchanged && c.Revision != update
-		// A unit that has caught up with a revision which is no longer good has not passed either.
+		// A unit that caught up with a revision which is no longer good must also pass the soak and the check of a
+		// wave.
 		lacksMark := c.Revision == update && s.marksNoWaves() || c.Unchecked && found.Policy.Good < c.Revision
 		c.InWave = c.InWave || lacksMark && found.Policy.tests()
-		c.Sent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
+		c.UpdateSent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
 	case !isOvertaken(found.GoodPlan, c.Name, there) && s.has(c, found.GoodPlan, c.GoodHold, found.Policy.Good, true):
 		c.Has, c.InWave = HasGood, false
 	case old != nil:
 		c.Has, c.Revision = s.History.contentOf(old, found.Good), old.Revision
-		c.Older = c.Has == HasOlder
-		// Other places change a unit whatever its number, so only a cluster that was left behind is surely older.
+		c.RunsOlderRevision = c.Has == HasOlder
+		// A change of placement can change a unit without a new revision number. So the unit is certainly older only if
+		// the last rollout left its cluster behind.
 		if c.Has == HasOlder && !s.Deployment.Everywhere() && !slices.Contains(s.Deployment.RolloutStatus.BehindClusters(), c.Name) {
 			c.Has = HasOther
 		}
 		if isKept := old.Revision < found.Policy.Good && !s.History.Rejects(old.Revision); isKept && c.Window.IsFrozen() {
-			c.Has, c.Older = HasOlder, true // a frozen site leaves only rejected content
+			c.Has, c.RunsOlderRevision = HasOlder, true // a frozen site leaves only rejected content
 		}
 	}
 }
 
-// mayHoldObjects holds for each unit that the dispatcher refuses to withdraw. Otherwise its site would return for ever.
+// mayHoldObjects reports whether a unit's data grid may have objects. It must be true for each unit that the dispatcher
+// refuses to remove when a member leaves its group. Otherwise the rollback of that site would never end.
 func mayHoldObjects(u *model.UnitStatus) bool {
 	mayHaveRun := u.Served || u.Phase == model.UnitRunning || u.Reason == model.ReasonAwaitingAccess
 	return u.Stateful && mayHaveRun
 }
 
-// formerOf returns Former for a cluster that has the update's unit. Only a group needs it.
-func (s *Subject) formerOf(c *Cluster, found *Situation) Content {
+// formerOf computes Cluster.FormerContent for a cluster that has the update's unit. Only groups need that field.
+func (s *DeploymentInput) formerOf(c *Cluster, found *Situation) Content {
 	switch {
 	case found.Policy.Group == "":
 		return HasNone
@@ -114,18 +119,20 @@ func (s *Subject) formerOf(c *Cluster, found *Situation) Content {
 	return s.History.contentOf(&model.UnitStatus{ID: c.Unit.ID, Revision: c.Revision}, found.Good)
 }
 
-// needsFix reports whether a unit fails for what it runs. If a site has no room for a revision that has passed, a
-// release by day would fail there too.
+// needsFix reports whether a unit fails because of its content, so that a new release may fix it. A lack of capacity
+// for a revision that has already passed does not count: a release outside the window would fail at that site too.
 func needsFix(u *model.UnitStatus, good uint64) bool {
 	lacksRoom := u.Reason == model.ReasonUnschedulable || u.Reason == model.ReasonPodsRefused || u.Reason == model.ReasonScaledToZero
 	return u.Failing() && u.OldRevision == 0 && (!lacksRoom || u.Revision > good)
 }
 
-// recoveryTime is how long a unit on a good revision may fail before a release that was already waiting counts as its fix.
+// recoveryTime is how long a unit on a good revision may fail before an update that was already waiting is treated as
+// the fix for that failure.
 const recoveryTime = 10 * time.Minute
 
-// timeToRecover returns the rest of that time for a unit that fails. An update without a time is being stored now.
-func (s *Subject) timeToRecover(u *model.UnitStatus, found *Situation) time.Duration {
+// timeToRecover returns how much of recoveryTime is left for a failing unit, or 0 if the update counts as its fix at
+// once. An update without a creation time is being stored right now, so it is newer than the failure.
+func (s *DeploymentInput) timeToRecover(u *model.UnitStatus, found *Situation) time.Duration {
 	released := found.Update.CreatedAt
 	if u.Revision > found.Policy.Good || released.IsZero() || !u.LastTransitionTime.After(released) {
 		return 0
@@ -133,7 +140,7 @@ func (s *Subject) timeToRecover(u *model.UnitStatus, found *Situation) time.Dura
 	return max(0, u.LastTransitionTime.Add(recoveryTime).Sub(s.Now))
 }
 
-// isBroken reports whether a unit is down for a reason that no release causes or mends.
+// isBroken reports whether a unit is down because of its machine or its volume, which no release causes or fixes.
 func isBroken(u *model.UnitStatus) bool {
 	lacksMachine := u.Reason == model.ReasonUnschedulable && u.Part == model.ResourceDataGrid
 	lacksVolume := u.Reason == model.ReasonVolumeUnusable || u.Reason == model.ReasonShardDamaged
@@ -141,18 +148,19 @@ func isBroken(u *model.UnitStatus) bool {
 	return u.Failing() && (hasLostOne || u.Reason == model.ReasonMachineLost)
 }
 
-// has reports whether a cluster has the unit of a plan, or is getting it, and describes that unit in c. A unit
-// that is being deleted counts only if its revision is good and no other unit has replaced it. Otherwise it
-// would bypass the gates.
-func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGood bool) bool {
+// has reports whether a cluster has the unit that plan p wants, or is getting it. If so, it describes that unit in c. A
+// unit that is being deleted counts only if its revision is good and no other unit has replaced it. Otherwise the unit
+// would come back without passing the gates (see gates.go).
+func (s *DeploymentInput) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGood bool) bool {
 	if p == nil || slices.Contains(p.Blocked, c.Name) {
 		return false
 	}
 	there, planned := plan.UnitsIn(s.Units, c.Name), p.UnitIn(c.Name)
 	record := recordOf(planned, there)
 	if record == nil {
-		// The old unit makes room first, and its record ends in the command that adds the new one.
-		stored := plan.UnitsIn(s.Stored, c.Name)
+		// The new unit has no record while the old unit is being deleted to make room for it. One command removes the
+		// old record and adds the new one.
+		stored := plan.UnitsIn(s.StoredUnits, c.Name)
 		at := slices.IndexFunc(stored, func(u model.UnitStatus) bool { return u.Successor == planned.Content() })
 		isRevoked := func(u model.UnitStatus) bool { return u.ID == stored[at].ID && u.Phase != model.UnitDeleting }
 		if at < 0 || hold != (Hold{}) || slices.ContainsFunc(there, isRevoked) {
@@ -170,7 +178,7 @@ func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGo
 		c.State = Refused
 	case record.Failing():
 		c.State = Failing
-	case record.Phase == model.UnitRunning && record.Runs == "" && !p.OldAnswers(*record, there):
+	case record.Phase == model.UnitRunning && record.Runs == "" && !p.OldVersionMayAnswer(*record, there):
 		c.State = Running
 	}
 	return true
@@ -184,7 +192,8 @@ func recordOf(planned *model.DeploymentUnit, there []model.UnitStatus) *model.Un
 	return &there[at]
 }
 
-// isOvertaken reports whether a newer unit has taken over from a plan's unit, whose record is only left over.
+// isOvertaken reports whether a newer unit has taken over from the unit that plan p wants, so that the record of p's
+// unit is only a leftover.
 func isOvertaken(p *plan.Plan, cluster string, there []model.UnitStatus) bool {
 	if p == nil {
 		return false
@@ -206,8 +215,9 @@ func newestServing(there []model.UnitStatus) (newest *model.UnitStatus) {
 	return newest
 }
 
-// wasAsked reports whether a cluster has been asked for a unit, even in vain. A change that can still be
-// revoked counts only once the cluster has accepted it, since a shop may be switched off at any time of the night.
+// wasAsked reports whether a cluster has been asked to run a unit, even if the call failed. A change that is revoked
+// when the window closes counts only once the cluster has accepted it, because a site may be switched off at any time
+// of the night.
 func wasAsked(u *model.UnitStatus) bool {
 	open := u.Runs != "" || u.Phase == model.UnitPending && u.CRMID == ""
 	return u.Attempts > 0 && u.OldRevision == 0 || !open
@@ -215,41 +225,42 @@ func wasAsked(u *model.UnitStatus) bool {
 
 // marksNoWaves reports whether release 0.8 left the rollout. It marked no units, so all that it has changed count
 // as the current wave.
-func (s *Subject) marksNoWaves() bool {
+func (s *DeploymentInput) marksNoWaves() bool {
 	status := s.Deployment.RolloutStatus
 	return status != nil && status.Reason == "" && status.Phase != model.RolloutComplete
 }
 
-// holdOf returns why a plan can't give a cluster its unit now. returns exempts a unit from the objects of other sites.
-func (s *Subject) holdOf(p *plan.Plan, cluster string, there []model.UnitStatus, returns bool) Hold {
+// holdOf returns why plan p cannot give a cluster its unit now, or the zero Hold. If returns is true, the cluster is
+// leaving a rejected revision, and does not wait for objects at other sites that the plan drops.
+func (s *DeploymentInput) holdOf(p *plan.Plan, cluster string, there []model.UnitStatus, returns bool) Hold {
 	if slices.Contains(p.Blocked, cluster) {
-		if slices.Contains(p.Undetected, cluster) {
+		if slices.Contains(p.AccessUndetected, cluster) {
 			return Hold{model.CauseAccess, "waiting for the first look at its Kubernetes", UntilFactsChange}
 		}
-		return Hold{model.CauseAccess, p.NoAccess, UntilUserActs}
+		return Hold{model.CauseAccess, p.BlockedReason, UntilUserActs}
 	}
 	id := p.UnitIn(cluster).ID
 	keepsGrid := slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.ID == id })
-	_, atStake := p.StakeIn(cluster)
+	_, atStake := p.UnitAtStakeIn(cluster)
 	switch {
 	case p.DropsSites && !returns: // the selector may be mistyped
 	case keepsGrid:
 		return Hold{}
 	case atStake:
-	case p.HoldsAll() && !p.DropsSites: // a volume outlasts the outage of its cluster, and a new unit would be empty
+	case p.BlocksAllNewUnits() && !p.DropsSites: // a volume outlasts the outage of its cluster, and a new unit would be empty
 	case !s.predecessorAtStake(p, cluster):
 		return Hold{}
 	}
 	return objectsHold
 }
 
-// predecessorAtStake reports whether the place that a cluster takes over has objects that would be lost. A lost
-// cluster holds nothing, but one missed call does not make a cluster lost.
-func (s *Subject) predecessorAtStake(p *plan.Plan, cluster string) bool {
+// predecessorAtStake reports whether this cluster replaces another cluster whose objects would be lost. A cluster in an
+// outage counts as having no objects, but one failed call is not an outage.
+func (s *DeploymentInput) predecessorAtStake(p *plan.Plan, cluster string) bool {
 	at := slices.IndexFunc(s.Places, func(place model.PlacedCluster) bool { return place.Cluster == cluster })
 	if at < 0 || s.Places[at].Replaces == "" {
 		return false
 	}
-	_, atStake := p.StakeIn(s.Places[at].Replaces)
-	return atStake && !s.Site(s.Places[at].Replaces).Lost
+	_, atStake := p.UnitAtStakeIn(s.Places[at].Replaces)
+	return atStake && !s.Site(s.Places[at].Replaces).InOutage
 }

@@ -7,74 +7,89 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Cluster is a selected cluster as a rollout sees it.
+// Cluster is the state of one selected cluster, as a rollout sees it. In the comments below, the update is the newest
+// revision.
 type Cluster struct {
 	Name string
-	Has  Content
-	// State is that of the update's unit or the good one's, if the cluster has either. For is how long the
-	// unit has been in its phase.
-	State State
-	For   time.Duration
-	// Revision is the number in the record of its newest unit.
+	// Has says which revision's unit the cluster has.
+	Has Content
+	// State is the state of the cluster's unit, if that unit belongs to the update or to the good revision. TimeInPhase
+	// is how long the unit has been in its phase.
+	State       State
+	TimeInPhase time.Duration
+	// Revision is the revision number in the record of the cluster's newest unit.
 	Revision uint64
-	// Misnumbered means that this number is that of a rejected revision, although the good one gives the same unit.
-	Misnumbered bool
-	Link        Link
-	// Silence is that of its Site.
-	Silence time.Duration
-	// Full is the Fullness of its volume. A cluster that has one counts as Offline.
-	Full model.Fullness
-	// Broken means that the cluster answers, but that the machine or the volume of its unit is down. It counts as Offline.
-	Broken bool
-	// Serves means that some unit runs there, whatever its content.
+	// HasRejectedNumber means that Revision is the number of a rejected revision, although the unit is the same as that
+	// of the good revision.
+	HasRejectedNumber bool
+	// Link is the state of the connection to the cluster.
+	Link Link
+	// SinceLastAnswer is how long ago the site last answered. It is copied from Site.
+	SinceLastAnswer time.Duration
+	// VolumeFull says whether the unit's volume is or was full. If it is set, the cluster counts as Offline.
+	VolumeFull model.Fullness
+	// InfrastructureDown means that the cluster answers, but the machine or the volume of its unit is down. The cluster
+	// then counts as Offline.
+	InfrastructureDown bool
+	// Serves means that some unit of the deployment runs in the cluster, whatever its revision.
 	Serves bool
-	// Down means that a unit there can't run without help, and that a release may be that help.
+	// Down means that a unit in the cluster fails and will not recover by itself, and that a new release may fix it.
 	Down bool
-	// DownIn is the time until a fresh trouble counts as Down, or 0.
-	DownIn time.Duration
-	// Older means that it runs a revision from before the good one, if its record's number is right.
-	Older bool
-	// Window is nil if the cluster may always change. Decide sets shutter from it.
+	// TimeUntilDown is the time until a recent failure counts as Down, or 0.
+	TimeUntilDown time.Duration
+	// RunsOlderRevision means that the cluster runs a revision from before the good one, going by the number in its
+	// unit record.
+	RunsOlderRevision bool
+	// Window is when the cluster may change; nil means always. Decide computes the embedded windowState from it.
 	Window *model.Window
-	shutter
+	windowState
 	Health
 	Attempt
-	Turn      Turn
-	Restoring Restoring
-	// Decide sets unsaved from Backup: the cluster lacks the update, because its backup has failed.
-	Backup  Backup
-	unsaved bool
+	Preparation Preparation
+	// Restoring says which changes must wait for a restore of the cluster's objects. It is 0 if no restore runs.
+	Restoring RestoreStage
+	// Backup is the state of the backup before the cluster's change. Decide sets backupHasFailed if the cluster lacks
+	// the update and that backup has failed.
+	Backup          Backup
+	backupHasFailed bool
 	// Canary means that rollout.canary names the cluster.
 	Canary bool
-	// Untried means that the deployment runs everywhere, and has never run at this site.
-	Untried bool
-	// Unchanged means that the update asks of this cluster what the good revision did, and has not had to bring that back.
-	// SameAsGood is only the former.
+	// NeverRanHere means that the deployment runs everywhere, and has never run at this site.
+	NeverRanHere bool
+	// SameAsGood means that the update and the good revision want the same unit in this cluster. Unchanged means that,
+	// in addition, this rollout did not have to change the cluster to get that unit.
 	Unchanged, SameAsGood bool
-	// Unverified means that the records may not show what the cluster runs, as after a restore.
+	// Unverified means that the unit records may not show what the cluster really runs, for example after a restore of
+	// the control plane.
 	Unverified bool
-	// Sent means that this rollout has asked the cluster for the update, even in vain.
-	Sent bool
-	// Queued means that its change has yet to begin, because the leader is busy with others.
+	// UpdateSent means that this rollout has asked the cluster to run the update, even if the call failed.
+	UpdateSent bool
+	// Queued means that the cluster's change has not begun, because the leader is busy with other changes.
 	Queued bool
-	// InWave means that the update has yet to pass its soak and check there.
+	// InWave means that the cluster is in the current wave: the update has yet to pass its soak time and its check
+	// there.
 	InWave bool
-	// Unchecked means that its unit came by a catch-up, and has yet to pass the check.
+	// Unchecked means that the cluster has caught up from an older revision to the good one, and has yet to pass the
+	// check.
 	Unchecked bool
-	Check     Check
-	// UpdateHold and GoodHold are the objections of the two plans, such as objects at stake.
+	// Check holds the results of the rollout's check for the cluster's unit.
+	Check Check
+	// UpdateHold and GoodHold say why the plan of the update, or of the good revision, cannot be applied to the cluster
+	// now. For example, objects would be lost.
 	UpdateHold, GoodHold Hold
-	// Unit is the record that State describes, or that of the unit which makes room for it, or nil. Heard is
-	// the cluster's last message about it.
-	Unit  *model.UnitStatus
-	Heard string
-	// Former is what a unit with HasUpdate counts as, if another member of its group lacks the update there.
-	Former Content
-	// MayHoldObjects means that the withdrawal of a group's member leaves its unit there.
+	// Unit is the record that State describes, or nil. While an old unit is being deleted to make room for the new one,
+	// Unit is the old record. LastMessage is the cluster's last message about the unit.
+	Unit        *model.UnitStatus
+	LastMessage string
+	// FormerContent is used only in groups. It is the Content that a unit with HasUpdate counts as, if another member
+	// of the group lacks the update at this site.
+	FormerContent Content
+	// MayHoldObjects means that the unit may hold objects, so it is not removed when its deployment is withdrawn from
+	// its group.
 	MayHoldObjects bool
 
-	// parts are the members' views of a group's site. member is the one that State and Unit describe, and refused is one
-	// that the site can't take.
+	// These fields are set only for a group. parts holds each member's view of this site. member is the key of the
+	// member that State and Unit describe. refused is the key of a member that the site cannot take.
 	parts           []part
 	member, refused string
 }
@@ -85,25 +100,27 @@ type Content uint8
 const (
 	// HasNone means that the cluster has no unit that could serve, and is getting none.
 	HasNone Content = iota
-	// HasUpdate means that it has the update's unit, or is getting it.
+	// HasUpdate means that the cluster has the unit of the update (the newest revision), or is getting it.
 	HasUpdate
-	// HasGood means the same for the good revision, if that has another unit than the update.
+	// HasGood means that the cluster has or is getting the good revision's unit, and that this unit differs from the
+	// update's.
 	HasGood
-	// HasRejected means that it runs a revision that a rollback has undone.
+	// HasRejected means that the cluster runs a revision that was rolled back or failed its check.
 	HasRejected
-	// HasOlder means that it runs a revision from before the good one.
+	// HasOlder means that the cluster runs a revision from before the good one.
 	HasOlder
-	// HasOther is all else: an update that a newer one replaced, a unit for other places, or unknown content.
+	// HasOther covers all other cases: an update that a newer one has replaced, a unit that was planned for another
+	// placement, or unknown content.
 	HasOther
 )
 
-// State is how far a unit has come.
+// State says whether a unit is starting, running, failing or refused.
 type State uint8
 
 const (
 	// Starting means that the unit does not run yet, or that an old pod may still answer beside it.
 	Starting State = iota
-	// Running means that only the unit answers.
+	// Running means that the unit runs, and that no pod of an older version answers any more.
 	Running
 	// Failing means that the unit is down, or can't start without help.
 	Failing
@@ -117,30 +134,32 @@ type Link uint8
 const (
 	// Online means that the cluster answers.
 	Online Link = iota
-	// Faltering means that the cluster is silent or can't be called, but that it is not recorded as unreachable yet. It
-	// begins no guarded change, and holds up its wave.
-	Faltering
+	// Unresponsive means that the cluster is silent or cannot be called, but is not recorded as unreachable yet. Its
+	// wave waits for it, and it begins no change that a wave, a check or max_offline protects.
+	Unresponsive
 	// Offline means that the cluster is recorded as unreachable.
 	Offline
 )
 
-// Check sums up the calls of rollout.check to one unit.
+// Check summarizes the results of calling the method of rollout.check on one unit.
 type Check struct {
 	// Okay means that the last call succeeded. Busy means that a call is queued or in flight.
 	Okay, Busy bool
-	// Failures counts the calls that failed since the last success. Outcome says how the last of them
-	// did, and Command repeats it.
+	// Failures counts the calls that failed since the last success. Outcome says how the last one failed, and Command
+	// is a command line with which a user can repeat that call.
 	Failures         int
 	Outcome, Command string
-	// Unreached is why the last call did not reach the method, or "" if it did. Misses counts such calls in a row,
-	// if the cluster was their cause.
-	Unreached string
-	Misses    int
-	// Away means that the whole site did not answer then, which its health reports in time.
-	Away bool
-	// Again is when a spot check that has not passed is called next, in seconds since 1970.
-	Again int64
-	// Method names the method and its member, if the check is that of a group's site.
+	// UnreachedReason is why the last call did not reach the method, or "" if it did. UnreachedCalls counts consecutive
+	// calls that did not reach the method through the cluster's fault.
+	UnreachedReason string
+	UnreachedCalls  int
+	// SiteUnreachable means that the whole site did not answer at the time of the last call. The cluster's health will
+	// report that outage.
+	SiteUnreachable bool
+	// NextCallAt is when a routine check outside a rollout is called again if it has not passed, in Unix seconds.
+	NextCallAt int64
+	// Method names the checked method and its deployment. It is set only if the Check summarizes the members of a group
+	// at one site.
 	Method string
 }
 
@@ -148,7 +167,7 @@ func (c *Cluster) offline() bool { return c.Link == Offline }
 
 func (c *Cluster) online() bool { return c.Link != Offline }
 
-func (c *Cluster) falters() bool { return c.Link == Faltering }
+func (c *Cluster) isUnresponsive() bool { return c.Link == Unresponsive }
 
 func (c *Cluster) runsUpdate() bool { return c.Has == HasUpdate && c.State == Running }
 
@@ -164,13 +183,15 @@ func (c *Cluster) frozen() bool { return c.closed && c.Window.IsFrozen() }
 // fails reports whether the cluster answers, and can't run the update.
 func (c *Cluster) fails() bool { return c.changing() && c.State != Starting }
 
-// behind reports whether the cluster is skipped, set aside or offline, and has not passed with the update.
+// behind reports whether the rollout goes on without the cluster: the cluster is skipped (see windowState), is set
+// aside as sick, or is offline and has not passed with the update.
 func (c *Cluster) behind() bool {
 	hasPassed := c.runsUpdate() && !c.InWave
-	return c.skipped || c.aside || c.offline() && !hasPassed
+	return c.skipped || c.setAside || c.offline() && !hasPassed
 }
 
-// anyMember reports whether a condition holds for some deployment that the cluster should run.
+// anyMember reports whether a predicate is true for some member of the group that the cluster should run. Outside a
+// group, it tests the cluster itself.
 func (c *Cluster) anyMember(is func(*Cluster) bool) bool {
 	if c.parts == nil {
 		return is(c)
@@ -182,14 +203,14 @@ func (c *Cluster) anyMember(is func(*Cluster) bool) bool {
 func (c *Cluster) hasTried() bool { return c.runsUpdate() && !c.behind() && !c.Unchanged }
 
 // lost reports whether the cluster went offline in the middle of its wave.
-func (c *Cluster) lost() bool { return c.behind() && c.Sent }
+func (c *Cluster) lost() bool { return c.behind() && c.UpdateSent }
 
 func (c *Cluster) queued() bool { return c.Queued }
 
-// asked reports whether the leader's queue is not what keeps a cluster from running.
+// asked reports whether the cluster's change is not waiting in the leader's queue.
 func (c *Cluster) asked() bool { return !c.Queued }
 
-// held reports whether the update's plan keeps the update from the cluster.
+// held reports whether the cluster lacks the update, and the update's plan forbids the change (see UpdateHold).
 func (c *Cluster) held() bool { return c.Has != HasUpdate && c.UpdateHold.Cause != "" }
 
 // fleet is a list of clusters, in the order of the plan.

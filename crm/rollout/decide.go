@@ -11,68 +11,79 @@ import (
 
 // Decision is what a rollout does now.
 type Decision struct {
+	// Status is the rollout status to record.
 	Status model.RolloutStatus
 	// Steps has an entry for each cluster, in the given order.
 	Steps []Step
-	// Again is the time until the decision may change without an outside event; 0 means never.
-	Again time.Duration
-	// WindowChange is the same for the windows, which go by the wall clock.
-	WindowChange time.Duration
-	// EndsLift means that the rollout for which an operator has lifted the windows has just ended or failed.
-	EndsLift bool
-	// PassesSoFar means that the update runs somewhere, and has passed wherever it runs.
+	// RequeueAfter is the time until the decision may change without an outside event; 0 means never.
+	RequeueAfter time.Duration
+	// UntilWindowChange is the time until the next relevant window opens or closes, or 0. It is separate from
+	// RequeueAfter because windows follow the wall clock.
+	UntilWindowChange time.Duration
+	// EndsWindowOverride means that an operator had let this rollout ignore the clusters' windows, and that the rollout
+	// has just ended or failed.
+	EndsWindowOverride bool
+	// PassesSoFar means that the update (the newest revision) runs in some cluster, and has passed wherever it runs.
 	PassesSoFar bool
 	// FailedIn names the clusters that make the rollout, or a catch-up, fail in this decision.
 	FailedIn []string
-	// Withdraws reports whether a cluster is due a revision of the group that lacks this member. It may be nil.
+	// Withdraws reports whether this deployment must leave a cluster, because the cluster is to run a revision of the
+	// group that does not include the deployment. It may be nil.
 	Withdraws func(cluster string) bool
 }
 
 // Step is the decision about one cluster.
 type Step struct {
-	Due Due
-	// Begins is the change that the gates have just admitted, or 0.
+	// Due is the revision that the cluster should have.
+	Due DueRevision
+	// Begins is the change that this decision starts in the cluster, or 0.
 	Begins Change
-	// Wait is why the cluster does not get the update. GoodWait is why it does not get the good revision
-	// meanwhile, although it should.
-	Wait, GoodWait Hold
-	// InWave, Unchecked and FailsCheck are the new marks of the cluster's unit.
+	// UpdateHold is why the cluster does not get the update. GoodHold is why it does not get the good revision in the
+	// meantime, although it needs it.
+	UpdateHold, GoodHold Hold
+	// InWave, Unchecked and FailsCheck are the new values of the fields with these names in the cluster's unit record.
 	InWave, Unchecked, FailsCheck bool
-	// Checks means that the check is to be called there. With Unchecked, it is that of the good revision.
-	Checks bool
-	// Revocable means that the change that begins must not interrupt the cluster's unit once its window has closed.
+	// CallsCheck means that the check is to be called in the cluster. If Unchecked is set, it is the check of the good
+	// revision.
+	CallsCheck bool
+	// Revocable means that the change in Begins is cancelled if the cluster's window closes before the change has
+	// interrupted the running unit.
 	Revocable bool
-	// Excuse is the new mark of the cluster's units. Examines means that the check of its running revision is to be called.
-	Excuse   string
-	Examines bool
-	// Prepares means that the cluster is being prepared for a change. FetchesModules and FetchesGood mean that it should
-	// get the modules of the update, or of the good revision.
-	Prepares, FetchesModules, FetchesGood bool
-	// BacksUp is the revision before which the cluster is to have a backup now, or 0.
-	BacksUp uint64
-	// ChangedFrom and Setback are new marks of the cluster's units. GoesBack is set while a setback restores a revision.
+	// PriorSickness is the new value of Excuse in the cluster's unit records: how the site was sick before its change.
+	// CallsPreCheck means that the check of the revision that the cluster runs now is to be called.
+	PriorSickness string
+	CallsPreCheck bool
+	// IsPreparing means that the cluster is being prepared for a change. FetchesModules means that it should download
+	// the WebAssembly modules of the update, and FetchesGoodModules those of the good revision.
+	IsPreparing, FetchesModules, FetchesGoodModules bool
+	// BackupBeforeRevision asks for a backup of the cluster now. It is the number of the revision that the cluster is
+	// about to get, or 0 for no backup.
+	BackupBeforeRevision uint64
+	// ChangedFrom and Setback are the new values of the fields with these names in the cluster's unit records.
+	// RevertsTo is set while a site that could not start its new pods goes back to its previous revision.
 	ChangedFrom uint64
 	Setback     model.Setback
-	GoesBack    *Earlier
+	RevertsTo   *EarlierRevision
 }
 
-// Hold returns the objection that matters most: a cluster that can't even get the good revision may have no unit.
+// Hold returns the most important reason why the cluster waits. GoodHold comes first, because a cluster that cannot
+// even get the good revision may have no unit at all.
 func (s Step) Hold() Hold {
-	if s.GoodWait.IsNotable() && s.GoodWait.Cause != s.Wait.Cause {
-		return s.GoodWait
+	if s.GoodHold.IsReportable() && s.GoodHold.Cause != s.UpdateHold.Cause {
+		return s.GoodHold
 	}
-	return s.Wait
+	return s.UpdateHold
 }
 
-// Due is the revision that a cluster is to have.
-type Due uint8
+// DueRevision says which revision a cluster should have.
+type DueRevision uint8
 
 const (
 	// DueNeither means that the cluster keeps what it has.
-	DueNeither Due = iota
-	// DueUpdate means the update.
+	DueNeither DueRevision = iota
+	// DueUpdate means that the cluster should have the update, which is the newest revision.
 	DueUpdate
-	// DueGood means the good revision.
+	// DueGood means that the cluster should have the good revision.
 	DueGood
 )
 
@@ -84,13 +95,13 @@ const (
 	Release Change = iota + 1
 	// Repair gives the good revision to a cluster without a unit.
 	Repair
-	// Return gives the good revision to a cluster that runs a rejected one.
-	Return
+	// ReturnToGood gives the good revision to a cluster that runs a rejected one.
+	ReturnToGood
 	// CatchUp gives the good revision to a cluster that runs an older one.
 	CatchUp
 )
 
-// round holds the facts of one decision. assess sets them before any cluster is admitted.
+// round holds the facts of one decision. assess computes them before any cluster is allowed to change.
 type round struct {
 	Policy
 	Clock
@@ -98,16 +109,17 @@ type round struct {
 	previous model.RolloutStatus
 	// wasBehind holds the clusters of previous.Behind.
 	wasBehind map[string]bool
-	// all are the selected clusters. members are those by which the update is judged, which leaves out the optional
-	// ones: a site that never ran the class neither fails nor holds a rollout that another runs, nor does one
-	// that is set aside.
+	// all are the selected clusters. members are the clusters whose results count for the update, and optional marks
+	// the others. A site is optional if it never ran the class while another site runs it, or if it is set aside as
+	// sick. An optional site neither fails nor delays the rollout.
 	all, members fleet
 	optional     map[*Cluster]bool
-	// open means that the update is being rolled out. completes means that this decision ends that.
+	// open means that the update is being rolled out. completes means that this decision completes the rollout.
 	open, completes bool
-	// needsApproval means that the update is not good without a user's approval.
+	// needsApproval means that the update cannot become good without a user's approval.
 	needsApproval bool
-	// hasWindows means that some cluster has one. windows is set by windowVerdict.
+	// hasWindows means that some cluster has a window. windows describes the wait for windows, and is set by
+	// windowVerdict.
 	hasWindows bool
 	windows    model.WindowWait
 	absence    absence
@@ -115,13 +127,14 @@ type round struct {
 	failure    failure
 	pace       pace
 
-	// steps are in the order of all, and order lists their indices in the order of admission.
+	// steps has one entry for each cluster of all, in the same order. order lists their indices in the order in which
+	// the clusters may begin to change.
 	steps []Step
 	order []int
 }
 
-// Decide returns the revision that each cluster is due, and the status to record. previous is the recorded
-// status, or nil.
+// Decide returns the revision that each cluster should have, and the status to record. previous is the recorded status,
+// or nil.
 func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Decision {
 	_, decided := decide(policy, previous, clusters, clock)
 	return decided
@@ -140,7 +153,7 @@ func decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	status := r.status()
 	for i, c := range r.all {
 		step := &r.steps[i]
-		step.InWave, step.Checks = r.staysInWave(c, *step), r.callsCheck(c)
+		step.InWave, step.CallsCheck = r.staysInWave(c, *step), r.callsCheck(c)
 		step.FailsCheck = r.failsInWave(c, *step)
 		r.checkCatchUp(c, step)
 		r.recordExcuse(c, step)
@@ -148,10 +161,10 @@ func decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 		step.Revocable, step.FetchesModules = r.isRevocable(c, step.Begins), step.FetchesModules || r.fetchesModules(c, *step)
 	}
 	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
-	endsLift := r.LiftsWindows && (hasFailed || status.Phase == model.RolloutComplete && r.rests())
+	endsLift := r.LiftsWindows && (hasFailed || status.Phase == model.RolloutComplete && r.isIdle())
 	passes := r.isActive() && r.wave.passed && r.failure.reason == "" && r.members.any((*Cluster).hasTried)
 	return r, Decision{
-		Status: status, Steps: r.steps, Again: r.again(status), WindowChange: r.windowChange(), EndsLift: endsLift, PassesSoFar: passes,
+		Status: status, Steps: r.steps, RequeueAfter: r.requeueAfter(status), UntilWindowChange: r.windowChange(), EndsWindowOverride: endsLift, PassesSoFar: passes,
 		FailedIn: r.failedIn(status),
 	}
 }
@@ -171,15 +184,15 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 		}
 	}
 	r.readWindows()
-	r.readTurns()
+	r.readPreparations()
 	r.open = r.isOpen()
 	r.excuseSick()
 	r.findMembers()
 	if r.open {
 		r.needsApproval = r.findsApprovalNeeded()
 		r.absence = r.findAbsence()
-		r.wave = r.judgeWave()
-		r.findUnjudged()
+		r.wave = r.evaluateWave()
+		r.findAwaitingHealthyPeer()
 		r.failure = r.findFailure()
 		r.completes = r.hasPassed()
 	}
@@ -187,8 +200,8 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	return r
 }
 
-// admit gives each cluster the update if the gates admit its release, and otherwise the good revision if it
-// needs that and the gates admit it.
+// admit gives each cluster the update if no gate objects (see gates.go). Otherwise it gives the cluster the good
+// revision, if the cluster needs it and no gate objects to that change.
 func (r *round) admit() {
 	r.admitEach()
 	if slices.Contains(r.pace.isUnprepared[:], true) {
@@ -203,14 +216,14 @@ func (r *round) admitEach() {
 		c, step := r.all[i], &r.steps[i]
 		step.Due = dueSoFar(c)
 		if r.releases(c) {
-			if step.Wait = r.firstHold(c, Release); step.Wait == (Hold{}) {
+			if step.UpdateHold = r.firstHold(c, Release); step.UpdateHold == (Hold{}) {
 				r.begin(step, DueUpdate, Release)
 				continue
 			}
-			r.prepare(c, step, Release, step.Wait)
+			r.prepare(c, step, Release, step.UpdateHold)
 		}
 		change := r.fallbackOf(c)
-		if change == 0 || step.Wait.isLastStep() || change == CatchUp && !r.catchesUp(c, step.Wait) {
+		if change == 0 || step.UpdateHold.isLastStep() || change == CatchUp && !r.catchesUp(c, step.UpdateHold) {
 			continue
 		}
 		hold := r.firstHold(c, change)
@@ -218,24 +231,24 @@ func (r *round) admitEach() {
 		switch {
 		case hold == Hold{}:
 			r.begin(step, DueGood, change)
-		case r.Passed && step.Wait == Hold{}:
-			step.Wait = hold // the good revision is the update
+		case r.Passed && step.UpdateHold == Hold{}:
+			step.UpdateHold = hold // the good revision is the update
 		default:
-			step.GoodWait = hold
+			step.GoodHold = hold
 		}
 	}
 }
 
-func (r *round) begin(step *Step, due Due, change Change) {
+func (r *round) begin(step *Step, due DueRevision, change Change) {
 	step.Due, step.Begins = due, change
 	r.pace.begun[change]++
 	if r.Passed {
-		step.Wait = Hold{}
+		step.UpdateHold = Hold{}
 	}
 }
 
 // dueSoFar returns the revision that an earlier decision gave to a cluster.
-func dueSoFar(c *Cluster) Due {
+func dueSoFar(c *Cluster) DueRevision {
 	switch c.Has {
 	case HasUpdate:
 		return DueUpdate
@@ -246,12 +259,12 @@ func dueSoFar(c *Cluster) Due {
 	}
 }
 
-// releases reports whether a cluster is to get the update, if the gates admit that.
+// releases reports whether a cluster is to get the update, provided that no gate objects.
 func (r *round) releases(c *Cluster) bool {
 	return r.open && !r.Rollback && c.Has != HasUpdate
 }
 
-// fallbackOf returns the change by which a cluster needs the good revision, or 0.
+// fallbackOf returns the kind of change that would give a cluster the good revision, or 0 if the cluster needs none.
 func (r *round) fallbackOf(c *Cluster) Change {
 	switch {
 	case r.Good == 0, c.Has == HasGood, c.parts != nil && !slices.ContainsFunc(c.parts, lacksGood):
@@ -260,19 +273,20 @@ func (r *round) fallbackOf(c *Cluster) Change {
 		return Repair
 	case c.Has == HasUpdate && (c.Unchanged || !r.abandoned()):
 		return 0
-	case c.Older && c.Window != nil: // a rollback is no reason to change it outside its window
+	case c.RunsOlderRevision && c.Window != nil: // a rollback is no reason to change it outside its window
 		return CatchUp
 	case c.Has == HasRejected, r.Rollback, r.abandoned() && c.Revision > r.Good:
-		return Return
+		return ReturnToGood
 	case c.Has == HasOlder, r.Passed && !r.open: // or the cluster has missed a change of its place
 		return CatchUp
 	}
 	return 0
 }
 
-// sortForAdmission orders the clusters for their waves: canaries first, then those that answer, by
-// their urgency, and then those that serve. A return begins with the newest units, because those have the rejected revision.
-// With windows, a release begins with the oldest, or short nights would always reach the same clusters.
+// sortForAdmission orders the clusters for their waves. Canaries come first, then the clusters that answer, ordered by
+// urgency, and among equals those that serve. A rollback begins with the newest units, because they have the rejected
+// revision. With windows, a release begins with the oldest units; otherwise short windows would always reach the same
+// clusters.
 func (r *round) sortForAdmission() []int {
 	r.order = make([]int, len(r.all))
 	for i := range r.order {
@@ -325,38 +339,39 @@ func (r *round) beginning() (found fleet) {
 // atOnce is a wait so short that the next decision follows this one.
 const atOnce = time.Millisecond
 
-// answerPoll is how often a rollout looks for the answer of a cluster that it waits for, which no record announces.
+// answerPoll is how often a rollout checks whether a silent cluster has answered. It must poll, because an answer
+// changes no record.
 const answerPoll = 2 * time.Second
 
-// again returns the time until the decision may change by itself, or 0.
-func (r *round) again(status model.RolloutStatus) time.Duration {
+// requeueAfter returns the time until the decision may change by itself, or 0.
+func (r *round) requeueAfter(status model.RolloutStatus) time.Duration {
 	if r.completes && r.all.any((*Cluster).waits) {
 		return atOnce // the update is good now, so these clusters can catch up
 	}
 	waits := []time.Duration{r.pace.left}
 	for i, c := range r.all {
-		if r.steps[i].Prepares {
-			waits = append(waits, r.Deadline-c.Turn.For)
+		if r.steps[i].IsPreparing {
+			waits = append(waits, r.Deadline-c.Preparation.Elapsed)
 		}
-		if r.steps[i].Wait == faltering || r.steps[i].GoodWait == faltering {
+		if r.steps[i].UpdateHold == unresponsiveHold || r.steps[i].GoodHold == unresponsiveHold {
 			waits = append(waits, answerPoll)
 		}
 		if r.isObstructed(c) {
-			waits = append(waits, r.Deadline-c.ObstacleFor)
+			waits = append(waits, r.Deadline-c.ObstacleAge)
 		}
 		if c.Has != HasUpdate {
-			waits = append(waits, c.DownIn, r.pauseLeft(c))
+			waits = append(waits, c.TimeUntilDown, r.pauseLeft(c))
 		}
 	}
 	if !r.open {
 		for _, c := range r.all.where(r.isCatchingUp) {
-			waits = append(waits, r.Deadline-c.For)
+			waits = append(waits, r.Deadline-c.TimeInPhase)
 		}
 	}
 	if r.isActive() {
 		waits = append(waits, r.wave.soakLeft, r.failure.left)
 	}
-	if r.isActive() && len(r.wave.unheard) > 0 {
+	if r.isActive() && len(r.wave.unconfirmed) > 0 {
 		waits = append(waits, answerPoll)
 	}
 	if status.Phase == model.RolloutProgressing && len(r.beginning()) > 0 {

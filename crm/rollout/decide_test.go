@@ -25,7 +25,7 @@ func placesFrom(text string) []Cluster {
 		}[state]
 		c.Name, c.Serves = name, (c.Serves || strings.Contains(word, "!")) && !strings.Contains(word, "?")
 		if strings.Contains(word, "~") {
-			c.Link = Faltering
+			c.Link = Unresponsive
 		}
 		places = append(places, c)
 	}
@@ -157,14 +157,14 @@ func TestRollout(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			update := Update{Generation: 3, Revision: 2, Unknown: c.unknown, Fallback: c.refuge}
+			update := Update{Generation: 3, Revision: 2, UnknownTargets: c.unknown, Fallback: c.refuge}
 			if c.was == complete {
 				update.Passed, update.Good, update.Fallback = true, 2, FallbackSame
 			}
 			policy := NewPolicy(&model.Deployment{Rollout: &c.spec}, update, Defaults{Deadline: limit, RollbackOnPartial: c.partial})
-			clusters, clock := placesFrom(c.places), Clock{Now: before.Add(c.elapsed), Stalled: c.elapsed}
+			clusters, clock := placesFrom(c.places), Clock{Now: before.Add(c.elapsed), StalledFor: c.elapsed}
 			for i := range clusters {
-				clusters[i].For, clusters[i].InWave = c.elapsed, policy.tests() && clusters[i].Has == HasUpdate
+				clusters[i].TimeInPhase, clusters[i].InWave = c.elapsed, policy.tests() && clusters[i].Has == HasUpdate
 			}
 			var previous *model.RolloutStatus
 			if c.was != "" {
@@ -177,14 +177,14 @@ func TestRollout(t *testing.T) {
 			if c.phase == progressing && c.again == 0 && c.start != "" {
 				c.again = limit // until what begins now is late
 			}
-			if d.Status.Phase != c.phase || d.Again != c.again || !strings.Contains(d.Status.Message, c.message) {
-				t.Errorf("got %s, again in %s, %q; want %s, %s, %q", d.Status.Phase, d.Again, d.Status.Message, c.phase, c.again, c.message)
+			if d.Status.Phase != c.phase || d.RequeueAfter != c.again || !strings.Contains(d.Status.Message, c.message) {
+				t.Errorf("got %s, again in %s, %q; want %s, %s, %q", d.Status.Phase, d.RequeueAfter, d.Status.Message, c.phase, c.again, c.message)
 			}
 			if c.was == c.phase && c.phase != progressing && !d.Status.Since.Equal(before) {
 				t.Errorf("since: got %v, want it kept: nothing changed", d.Status.Since)
 			}
 			if !d.Status.Since.Equal(before) {
-				clock.Stalled = 0
+				clock.StalledFor = 0
 			}
 			if again := Decide(policy, &d.Status, clusters, clock); c.start == "" && !reflect.DeepEqual(again.Status, d.Status) {
 				t.Errorf("a second look differs: got %+v, want %+v", again.Status, d.Status)
@@ -202,7 +202,7 @@ func TestRolloutDeadlineCountsFromProgress(t *testing.T) {
 	clock := Clock{Now: before}
 	look := func(places string, wait time.Duration) model.RolloutPhase {
 		if clock.Now = clock.Now.Add(wait); d.RolloutStatus != nil {
-			clock.Stalled = clock.Now.Sub(d.RolloutStatus.Since)
+			clock.StalledFor = clock.Now.Sub(d.RolloutStatus.Since)
 		}
 		d.RolloutStatus = new(Decide(policy, d.RolloutStatus, placesFrom(places), clock).Status)
 		return d.RolloutStatus.Phase
@@ -224,11 +224,11 @@ func TestRolloutDeadlineCountsFromProgress(t *testing.T) {
 func TestAnUntriedSiteReopensNoRollout(t *testing.T) {
 	t.Parallel()
 	clusters := placesFrom("a:fresh b:stale? c:empty")
-	clusters[1].Untried, clusters[2].Untried = true, true
+	clusters[1].NeverRanHere, clusters[2].NeverRanHere = true, true
 	policy := NewPolicy(&model.Deployment{}, Update{Revision: 1, Good: 1, Passed: true}, Defaults{Deadline: time.Minute})
 	d := Decide(policy, &model.RolloutStatus{Phase: model.RolloutComplete, Revision: 1}, clusters, Clock{})
-	if got := begun(clusters, d); got != "b c" || d.Status.Phase != model.RolloutComplete || d.Again != 0 {
-		t.Errorf("got changes in %q, %s, and the next decision in %s; want b and c, Complete, and none", got, d.Status.Phase, d.Again)
+	if got := begun(clusters, d); got != "b c" || d.Status.Phase != model.RolloutComplete || d.RequeueAfter != 0 {
+		t.Errorf("got changes in %q, %s, and the next decision in %s; want b and c, Complete, and none", got, d.Status.Phase, d.RequeueAfter)
 	}
 }
 

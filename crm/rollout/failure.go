@@ -9,17 +9,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// failure is why an open rollout has failed. Its reason is empty if it has not.
+// failure says why a rollout in progress has failed. reason is empty if the rollout has not failed.
 type failure struct {
 	reason model.RolloutReason
 	text   string
-	// clusters are those in which it has failed, if the failure is new.
+	// clusters are the clusters in which the rollout has failed. They are set only if the failure is new.
 	clusters fleet
 	// old means that the rollout was Failed before this decision.
 	old bool
-	// isOfModule means that a module is missing or corrupt, so that its sites can never catch up.
+	// isOfModule means that a WebAssembly module is missing or corrupt, so the sites that need it can never catch up.
 	isOfModule bool
-	// left is the time until the deadline, if a cluster is awaited.
+	// left is the time until the progress deadline, if the rollout is waiting for some cluster.
 	left time.Duration
 }
 
@@ -36,22 +36,22 @@ func (r *round) findNewFailure() failure {
 		failing := r.members.where(func(c *Cluster) bool { return c.InWave && c.Check.Failures > 0 })
 		return failure{reason: r.wave.reason, text: r.wave.trouble, clusters: failing}
 	}
-	unusable := r.members.where(func(c *Cluster) bool { return c.Turn.unprepared && c.Turn.Update.Unusable && !c.excused })
-	if len(unusable) > 0 && (len(r.Untried) > 0 || !r.members.any((*Cluster).hasTried)) {
-		text := fmt.Sprintf("not running within %s in %s: %s", Span(r.Deadline), unusable, unusable[0].Turn.Update.Progress)
+	unusable := r.members.where(func(c *Cluster) bool { return c.Preparation.unprepared && c.Preparation.Update.Unusable && !c.excused })
+	if len(unusable) > 0 && (len(r.UntriedMembers) > 0 || !r.members.any((*Cluster).hasTried)) {
+		text := fmt.Sprintf("not running within %s in %s: %s", FormatDuration(r.Deadline), unusable, unusable[0].Preparation.Update.Progress)
 		return failure{reason: model.RolloutNotRunning, text: text, clusters: unusable, isOfModule: true}
 	}
 	refused := r.members.where(func(c *Cluster) bool { return c.changing() && c.State == Refused })
 	awaited := r.awaited()
 	reason, waitsFor := model.RolloutNotRunning, model.RolloutChanging
-	if len(r.Unknown) == 0 && !awaited.any((*Cluster).online) {
+	if len(r.UnknownTargets) == 0 && !awaited.any((*Cluster).online) {
 		waitsFor = model.RolloutClustersOffline
 		if !awaited.any((*Cluster).lost) {
 			reason = waitsFor
 		}
 	}
 	var f failure
-	missing := append(awaited.names(), r.Unknown...)
+	missing := append(awaited.names(), r.UnknownTargets...)
 	if len(missing) > 0 {
 		f.left = r.Deadline - r.stalled(waitsFor)
 	}
@@ -63,14 +63,14 @@ func (r *round) findNewFailure() failure {
 		f.clusters = awaited
 		if awaited.any((*Cluster).asked) {
 			f.clusters = awaited.where((*Cluster).asked)
-			missing = append(f.clusters.names(), r.Unknown...)
+			missing = append(f.clusters.names(), r.UnknownTargets...)
 		}
-		f.reason, f.text = reason, withReasons(fmt.Sprintf("not running within %s in %s", Span(r.Deadline), model.NameList(missing)), awaited)
+		f.reason, f.text = reason, withReasons(fmt.Sprintf("not running within %s in %s", FormatDuration(r.Deadline), model.NameList(missing)), awaited)
 	}
 	return f
 }
 
-// failedIn returns the clusters in which a status has its failure.
+// failedIn returns the names of the clusters that cause the failure which status s reports.
 func (r *round) failedIn(s model.RolloutStatus) []string {
 	if s.Phase == model.RolloutComplete && s.Reason == model.RolloutFailing {
 		return r.all.where(r.failsToCatchUp).names()
@@ -78,10 +78,11 @@ func (r *round) failedIn(s model.RolloutStatus) []string {
 	return r.failure.clusters.names()
 }
 
-// awaited returns the clusters for which the deadline runs. The turn of an offline cluster comes when no
-// other cluster is left. A cluster with a window may be switched off at night, so it starts no deadline.
+// awaited returns the clusters to which the progress deadline applies. An offline cluster that has not begun to change
+// counts only when no other cluster is left. A cluster with a window may be switched off at night, so its absence
+// starts no deadline.
 func (r *round) awaited() fleet {
-	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil && !c.Turn.unprepared }
+	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil && !c.Preparation.unprepared }
 	away := r.members.count(isAway)
 	needsOffline := !r.Rollback && away > r.MaxOffline.AtMost(len(r.members)) || away == len(r.members)
 	offlineIsNext := needsOffline && r.wave.done && r.isLastWave()
@@ -93,8 +94,8 @@ func (r *round) awaited() fleet {
 	})
 }
 
-// staysFailed reports whether a rollout that has failed still waits for a user. If it failed only
-// because clusters were offline before their turn, it goes on when one returns.
+// staysFailed reports whether a rollout that has failed must still wait for a user. If it failed only because clusters
+// were offline before their change began, it continues when one of them comes back.
 func (r *round) staysFailed() bool {
 	if !r.wasFor(model.RolloutFailed, model.RolloutClustersOffline) {
 		return r.was(model.RolloutFailed)
@@ -102,12 +103,13 @@ func (r *round) staysFailed() bool {
 	return r.absence.behind.count(func(c *Cluster) bool { return r.wasBehind[c.Name] }) == len(r.wasBehind)
 }
 
-// needsResume reports whether the rollout has stopped for a reason that running units don't disprove.
+// needsResume reports whether only a user can restart the rollout, even if all units run. That is so after a failed
+// check, and after several clusters went offline during their waves.
 func (r *round) needsResume() bool {
 	return r.absence.suspicious || r.wasFor(model.RolloutPaused, model.RolloutClustersLost) || r.wasFor(model.RolloutFailed, model.RolloutCheckFailed)
 }
 
-// wasGivenUp reports whether an earlier decision gave the update up.
+// wasGivenUp reports whether an earlier decision gave up the update (the newest revision).
 func (r *round) wasGivenUp() bool {
 	isHindered := r.previous.Cause == model.CauseRollbackHindered || r.RollsBack && r.Fallback == FallbackHindered // an old status was stored without the cause
 	return r.was(model.RolloutRolledBack) || r.was(model.RolloutFailed) && isHindered
@@ -120,7 +122,7 @@ func (r *round) givesUp() bool {
 		return true
 	case r.failure.reason == "", r.failure.old, r.completes:
 		return false
-	case r.Paused, r.needsResume(), r.Differs != "":
+	case r.Paused, r.needsResume(), r.MismatchMessage != "":
 		return false
 	}
 	return r.RollsBack && r.Fallback != FallbackSame
@@ -131,8 +133,8 @@ func (r *round) abandoned() bool {
 	return r.givesUp() && (r.Fallback == FallbackHindered || r.was(model.RolloutFailed))
 }
 
-// goesOnIn reports whether a cluster may get the update, given the rollout's failures. A parallel rollout has
-// reached most clusters when it fails, so it goes on, but not to a new site, or one with a window.
+// goesOnIn reports whether a cluster may still get the update, given the rollout's failures. A parallel rollout has
+// reached most clusters by the time it fails, so it continues, except in new sites and in clusters with a window.
 func (r *round) goesOnIn(c *Cluster) bool {
 	switch {
 	case r.needsResume(), r.givesUp(), r.failure.reason == model.RolloutCheckFailed:
@@ -140,10 +142,10 @@ func (r *round) goesOnIn(c *Cluster) bool {
 	case r.failure.reason == "", r.continues():
 		return true
 	}
-	return r.parallel() && !c.Untried && c.Window == nil
+	return r.parallel() && !c.NeverRanHere && c.Window == nil
 }
 
-// hasFailed reports whether the phase is Failed. A rollout that continues fails only at its end.
+// hasFailed reports whether the phase is Failed. With on_failure: continue, a rollout fails only at its end.
 func (r *round) hasFailed() bool {
 	switch {
 	case r.failure.reason == "":
@@ -151,7 +153,7 @@ func (r *round) hasFailed() bool {
 	case !r.continues(), r.failure.old, r.failure.reason == model.RolloutCheckFailed:
 		return true
 	}
-	goesOn := r.needsApproval || r.members.any(func(c *Cluster) bool { return c.waits() && !c.awaitsJudge })
+	goesOn := r.needsApproval || r.members.any(func(c *Cluster) bool { return c.waits() && !c.awaitsHealthyPeer })
 	ended := !goesOn && len(r.wave.blockers) == 0 && r.wave.done
 	lostForGood := slices.ContainsFunc(r.wave.blockers, (*Cluster).offline) && r.stalled(model.RolloutClustersOffline) >= r.Deadline
 	return ended || lostForGood
@@ -162,11 +164,12 @@ func (r *round) stalled(reason model.RolloutReason) time.Duration {
 	if !r.was(model.RolloutProgressing) || r.Progressed || r.restartsDeadline(reason) {
 		return 0
 	}
-	return r.Stalled
+	return r.StalledFor
 }
 
-// restartsDeadline reports whether a wait for the given reason gets a whole deadline, because it
-// follows a wait that had none. A unit that stops during its soak gets none: that is what a soak finds.
+// restartsDeadline reports whether a wait for the given reason starts a fresh progress deadline, because the previous
+// wait had no deadline. A unit that stops during its soak time gets no fresh deadline, because the soak exists to find
+// such failures.
 func (r *round) restartsDeadline(reason model.RolloutReason) bool {
 	was := r.previous.Reason
 	if was == model.RolloutSoaking {

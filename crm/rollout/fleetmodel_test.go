@@ -213,7 +213,7 @@ func (sc *scenario) site(s *state, i int) (there Site) {
 	if s.sites[i].offline {
 		there.Link = Offline
 	} else if s.sites[i].falters {
-		there.Link = Faltering
+		there.Link = Unresponsive
 	}
 	switch {
 	case sc.isFrozen(i):
@@ -227,25 +227,25 @@ func (sc *scenario) site(s *state, i int) (there Site) {
 }
 
 // Only a status that shows progress gets the time of this clock.
-func (s *state) clock() Clock { return Clock{Now: before, Stalled: time.Duration(s.stalled) * tick} }
+func (s *state) clock() Clock { return Clock{Now: before, StalledFor: time.Duration(s.stalled) * tick} }
 
 func (sc *scenario) cluster(s *state, i int) Cluster {
 	u := &s.sites[i]
 	c := Cluster{
-		Name: siteNames[i], State: u.state, Revision: uint64(u.revision), Serves: u.serves, Untried: u.untried,
+		Name: siteNames[i], State: u.state, Revision: uint64(u.revision), Serves: u.serves, NeverRanHere: u.untried,
 		Canary: sc.rollout.IsCanary(siteNames[i], nil), Unchanged: s.update().passed,
 	}
 	there := sc.site(s, i)
 	c.Link, c.Window, c.Down = there.Link, there.Window, u.state == Failing && u.old == 0
 	if u.aged {
-		c.For = tick
+		c.TimeInPhase = tick
 	}
 	if s.holdsObjects(i) {
 		c.UpdateHold = objectsHold
 	}
 	switch {
 	case s.has(i, s.newest):
-		c.Has, c.InWave, c.Sent, c.Check.Okay = HasUpdate, u.inWave, u.sent && u.revision == s.newest, u.okay
+		c.Has, c.InWave, c.UpdateSent, c.Check.Okay = HasUpdate, u.inWave, u.sent && u.revision == s.newest, u.okay
 		if u.checkFails {
 			c.Check.Failures = model.CheckFailures
 		}
@@ -255,7 +255,7 @@ func (sc *scenario) cluster(s *state, i int) Cluster {
 	case s.revisions[u.revision].rejected:
 		c.Has = HasRejected
 	case u.revision < s.good():
-		c.Has, c.Older = HasOlder, true
+		c.Has, c.RunsOlderRevision = HasOlder, true
 	default:
 		c.Has = HasOther
 	}

@@ -9,45 +9,49 @@ import (
 // A gate returns why a cluster must not begin a change now, or the zero Hold.
 type gate func(r *round, c *Cluster, change Change) Hold
 
-// gates are asked in this order, and the first objection is the one that users see.
+// gates lists the gates in the order in which they are evaluated. Users see the first Hold that a gate returns.
 var gates = []gate{
-	unverified, planned, offline, paused, stopped, discord, approval, restoring, setBack, backupFailed, unprepared, window,
-	catchUpFails, unjudged, previousWave, maxUnavailable, prepared,
+	unverified, planned, offline, paused, stopped, groupConflict, approval, restoring, setBack, backupFailed, unprepared, window,
+	catchUpFails, healthyPeerFirst, previousWave, maxUnavailable, prepared,
 }
 
-// Hold is the objection of a gate.
+// Hold is a reason why a cluster must wait before it changes. The zero value means that the cluster need not wait.
 type Hold struct {
 	// Cause is for programs, and Text for people. Text does not name the cluster, and must not change while
 	// the facts stay the same, because each change of the status is a write.
 	Cause model.RolloutCause
 	Text  string
-	Until Until
+	// Until says what ends the wait.
+	Until HoldEnd
 }
 
-// Until says how a Hold ends, and so how the status shows it.
-type Until uint8
+// HoldEnd says what ends a Hold. That determines how the status shows the Hold.
+type HoldEnd uint8
 
 const (
-	// UntilFactsChange leaves the rollout Progressing. If nothing else is left, its reason is Waiting, which
-	// has no deadline.
-	UntilFactsChange Until = iota
-	// UntilUserActs pauses the rollout with the reason Held, if nothing else is left.
+	// UntilFactsChange ends by itself, and leaves the rollout Progressing. If the rollout has nothing else to do, its
+	// reason is Waiting, which has no deadline.
+	UntilFactsChange HoldEnd = iota
+	// UntilUserActs needs a user's action. If the rollout has nothing else to do, it pauses with the reason Held.
 	UntilUserActs
-	// UntilItsTurn is the rollout's own order, which the phase and its message describe anyway.
+	// UntilItsTurn is an ordinary wait in the order of the rollout. The phase and its message already describe it, so
+	// the status does not list it.
 	UntilItsTurn
 )
 
-// IsNotable reports whether the hold is more than a wait for the cluster's turn.
-func (h Hold) IsNotable() bool { return h.Cause != "" && h.Until != UntilItsTurn }
+// IsReportable reports whether the status should list the Hold, because it is more than an ordinary wait for the
+// cluster's turn.
+func (h Hold) IsReportable() bool { return h.Cause != "" && h.Until != UntilItsTurn }
 
-// LeavesBehind reports whether the rollout goes on without the cluster, while the leader keeps preparing that.
-func (h Hold) LeavesBehind() bool {
+// LeavesClusterBehind reports whether the rollout goes on without the cluster, while the leader keeps preparing the
+// cluster for its change.
+func (h Hold) LeavesClusterBehind() bool {
 	return h.Cause == model.CauseBackupFailed || h.Cause == model.CauseUnprepared
 }
 
 func (r *round) firstHold(c *Cluster, change Change) Hold {
-	if c.parts != nil && (change == Return || change == Repair) {
-		c = c.withFactsOf(r.freestPart(c, change))
+	if c.parts != nil && (change == ReturnToGood || change == Repair) {
+		c = c.withFactsOf(r.leastBlockedPart(c, change))
 	}
 	return r.firstOf(gates, c, change)
 }
@@ -61,10 +65,10 @@ func (r *round) firstOf(asked []gate, c *Cluster, change Change) Hold {
 	return Hold{}
 }
 
-// unverified holds all changes until we know what the cluster runs.
+// unverified blocks all changes until we know what the cluster runs.
 func unverified(r *round, c *Cluster, _ Change) Hold {
 	switch {
-	case r.Differs != "":
+	case r.MismatchMessage != "":
 		return Hold{model.CauseUnverified, "the clusters run something else than is recorded", UntilItsTurn}
 	case c.Unverified:
 		return Hold{model.CauseUnverified, "its units have yet to be compared with their records", UntilItsTurn}
@@ -72,7 +76,8 @@ func unverified(r *round, c *Cluster, _ Change) Hold {
 	return Hold{}
 }
 
-// planned passes on the objection of the plan that the cluster would get: objects at stake, or missing access.
+// planned blocks a change if the plan that the cluster would get forbids it, because objects would be lost or access to
+// Kubernetes is missing.
 func planned(_ *round, c *Cluster, change Change) Hold {
 	if change == Release {
 		return c.UpdateHold
@@ -82,30 +87,32 @@ func planned(_ *round, c *Cluster, change Change) Hold {
 
 const fullText = "its volume is or was full, so it counts as offline"
 
-var faltering = Hold{model.CauseOffline, "it does not answer at the moment", UntilItsTurn}
+var unresponsiveHold = Hold{model.CauseOffline, "it does not answer at the moment", UntilItsTurn}
 
-// offline holds the changes of an offline or faltering cluster, because a recorded change would reach it on its return,
-// whatever was learned by then. The exception is a change that nothing else guards. A volume that was full
-// allows no exception: the change would arrive at once, and may restart the data grid.
+// offline blocks the changes of an offline or unresponsive cluster. A recorded change would reach the cluster when it
+// comes back, even if the revision had turned out bad by then. The exception is a change that no wave, check, window,
+// backup or max_offline protects. A volume that was full allows no exception, because the change would arrive at once
+// and may restart the data grid.
 func offline(r *round, c *Cluster, change Change) Hold {
 	protectsUnit := c.Has != HasNone && (r.Check != nil || c.Window != nil || r.needsBackup(c, change))
 	unguarded := change == Repair || r.pace.allAtOnce && !protectsUnit
 	switch {
-	case c.Link == Online, unguarded && r.MaxOffline == nil && c.Full != model.FullEarlier:
+	case c.Link == Online, unguarded && r.MaxOffline == nil && c.VolumeFull != model.FullEarlier:
 		return Hold{}
-	case c.Link == Faltering:
-		return faltering
-	case c.Broken && c.Full == "" && (change == Return || change == Repair):
+	case c.Link == Unresponsive:
+		return unresponsiveHold
+	case c.InfrastructureDown && c.VolumeFull == "" && (change == ReturnToGood || change == Repair):
 		return Hold{} // the rejected revision must not be the one that starts after the repair
-	case c.Broken:
+	case c.InfrastructureDown:
 		return Hold{model.CauseOffline, "its machine or its volume is down, so it counts as offline", UntilItsTurn}
-	case c.Full != "":
+	case c.VolumeFull != "":
 		return Hold{model.CauseOffline, fullText, UntilItsTurn}
 	}
 	return Hold{model.CauseOffline, "it is offline", UntilItsTurn}
 }
 
-// paused lets only repairs through. A rollback lifts a pause, so one that holds a return was given later.
+// paused blocks all changes of a paused deployment, except repairs of missing units. It blocks a rollback too: a
+// rollback lifts the pause, so the user must have paused again afterwards.
 func paused(r *round, _ *Cluster, change Change) Hold {
 	if !r.Paused || change == Repair {
 		return Hold{}
@@ -113,8 +120,8 @@ func paused(r *round, _ *Cluster, change Change) Hold {
 	return Hold{model.CausePaused, "the deployment is paused", UntilFactsChange}
 }
 
-// stopped holds the releases of a rollout that has failed. It also holds all changes for the moment in which
-// another revision becomes the good one.
+// stopped blocks the releases of a rollout that has failed. It also blocks all changes in the decision that completes
+// or gives up the rollout, because the good revision is about to change.
 func stopped(r *round, c *Cluster, change Change) Hold {
 	switch {
 	case r.completes, r.givesUp() && r.Fallback != FallbackHindered:
@@ -125,15 +132,16 @@ func stopped(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseStopped, "the rollout has stopped", UntilItsTurn}
 }
 
-// discord holds the releases of a group until a user makes its members agree.
-func discord(r *round, _ *Cluster, change Change) Hold {
+// groupConflict blocks the releases of a group whose members have conflicting settings, until a user resolves the
+// conflict.
+func groupConflict(r *round, _ *Cluster, change Change) Hold {
 	if change != Release {
 		return Hold{}
 	}
-	return r.Discord
+	return r.ConflictHold
 }
 
-// approval lets only canaries have an update that needs an approval.
+// approval limits a revision that needs an approval to the canaries.
 func approval(r *round, c *Cluster, change Change) Hold {
 	if change != Release || !r.needsApproval || c.Canary {
 		return Hold{}
@@ -141,19 +149,21 @@ func approval(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseApproval, "it waits for an approval", UntilItsTurn}
 }
 
-// previousWave starts a wave when the one before it has passed, and limits its size. Releases have waves of
-// their own, so that a cluster that can't return holds up no newer revision.
+// previousWave starts a wave only when the previous wave has passed, and limits the size of the wave. Releases are
+// counted apart from changes to the good revision, so that a cluster that cannot roll back does not delay a newer
+// revision.
 func previousWave(r *round, c *Cluster, change Change) Hold {
 	var waits bool
 	switch {
 	case change == Release && !r.pace.allAtOnce:
-		// A wave would not wait for an optional site, so the site runs the good revision first.
+		// A wave would not wait for an optional site (see round.optional), so such a site gets the good revision first.
 		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
 	case change == Release:
-		// Its window has opened later, or it was offline. A hold would cancel a preparation that has begun.
-		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Turn.Begun && !c.Backup.Begun
-	case change == Return, r.catchesUpInWaves(c, change):
-		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[Return]+r.pace.begun[CatchUp] >= r.pace.size)
+		// Without waves, a cluster comes late only if its window opened later, or if it was offline. It waits for the
+		// pending checks, unless its preparation has begun, which waiting would cancel.
+		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Preparation.Begun && !c.Backup.Begun
+	case change == ReturnToGood, r.catchesUpInWaves(c, change):
+		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[ReturnToGood]+r.pace.begun[CatchUp] >= r.pace.size)
 	}
 	if !waits {
 		return Hold{}
@@ -161,7 +171,7 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseWave, "it waits for its wave", UntilItsTurn}
 }
 
-// maxUnavailable leaves a cluster that serves alone while too many others don't.
+// maxUnavailable blocks the change of a serving cluster while too many other clusters have no running unit.
 func maxUnavailable(r *round, c *Cluster, change Change) Hold {
 	limited := change == Release && !r.pace.allAtOnce || change == CatchUp && !r.wasBehind[c.Name]
 	if !limited || !c.Serves || !r.tooManyDown() {

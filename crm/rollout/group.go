@@ -8,13 +8,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A group has one rollout. Merge turns the situations of its members into one, Decide judges that like any other, and
-// each member then gets its share of the decision about each site.
+// The deployments of a group (its members) share one rollout. Merge combines their situations into one, and Decide
+// evaluates the result like that of a single deployment. Each member then gets its part of the decision about each
+// site.
 
 // Group holds the situations of a group's members, or of one deployment that is in no group.
 type Group []Situation
 
-// lead returns the member that speaks for the group in what all members have in common.
+// lead returns the first member that is not withdrawn. It supplies the values that all members have in common.
 func (g Group) lead() *Situation {
 	return &g[max(0, slices.IndexFunc(g, func(s Situation) bool { return !s.Withdrawn }))]
 }
@@ -30,23 +31,24 @@ func (g Group) Merge() Situation {
 	return whole
 }
 
-// policy merges the members' policies. The group's generation is the sum of theirs, so it changes with each.
+// policy merges the members' policies. The group's generation is the sum of the members' generations, so it changes
+// whenever a member changes.
 func (g Group) policy() Policy {
 	p := g.lead().Policy
-	p.Generation, p.Unknown, p.Untried = 0, nil, nil
+	p.Generation, p.UnknownTargets, p.UntriedMembers = 0, nil, nil
 	var methods []string
 	for i := range g {
 		own := &g[i].Policy
 		p.Generation, p.Paused, p.Fallback = p.Generation+own.Generation, p.Paused || own.Paused, max(p.Fallback, own.Fallback)
-		p.Differs = cmp.Or(p.Differs, own.Differs)
+		p.MismatchMessage = cmp.Or(p.MismatchMessage, own.MismatchMessage)
 		if g[i].Withdrawn {
 			continue
 		}
-		p.Unapproved, p.OneFirst = p.Unapproved || own.Unapproved, p.OneFirst || own.OneFirst
+		p.Unapproved, p.OneSiteFirst = p.Unapproved || own.Unapproved, p.OneSiteFirst || own.OneSiteFirst
 		p.RollsBack, p.BacksUpFirst = p.RollsBack && own.RollsBack, p.BacksUpFirst || own.BacksUpFirst
 		p.Hindrance, p.GoodCheck = cmp.Or(p.Hindrance, own.Hindrance), cmp.Or(p.GoodCheck, own.GoodCheck)
-		p.AllOrNone, p.Untried = p.AllOrNone || own.AllOrNone, append(p.Untried, own.Untried...)
-		p.HeldElsewhere, p.Unknown = p.HeldElsewhere || own.HeldElsewhere, append(p.Unknown, own.Unknown...)
+		p.AllOrNone, p.UntriedMembers = p.AllOrNone || own.AllOrNone, append(p.UntriedMembers, own.UntriedMembers...)
+		p.LosesObjectsElsewhere, p.UnknownTargets = p.LosesObjectsElsewhere || own.LosesObjectsElsewhere, append(p.UnknownTargets, own.UnknownTargets...)
 		if own.Check != nil {
 			methods = append(methods, g[i].methodOf(own.Check))
 		}
@@ -78,7 +80,7 @@ func (g Group) previous() *model.RolloutStatus {
 	return newest
 }
 
-// Decide makes the group's decision, and returns each member's share of it.
+// Decide makes one decision for the whole group, and returns it split into one Decision for each member.
 func (g Group) Decide(clock Clock) []Decision {
 	whole := g.Merge()
 	r, decided := decide(whole.Policy, whole.Previous, whole.Clusters, clock)
@@ -101,7 +103,7 @@ func (g Group) Decide(clock Clock) []Decision {
 	return shares
 }
 
-// share returns a member's step, given that of its site.
+// share derives one member's step from the step that was decided for the whole site.
 func (r *round) share(c *Cluster, site Step, p part) Step {
 	step := site
 	step.Due, step.Begins = dueSoFar(p.Cluster), 0
@@ -114,25 +116,26 @@ func (r *round) share(c *Cluster, site Step, p part) Step {
 		if hold := r.ownHold(c, p, site.Begins); hold == (Hold{}) {
 			step.Due, step.Begins = DueGood, site.Begins
 		} else if !p.hasGood {
-			step.GoodWait = hold
+			step.GoodHold = hold
 		}
-	case p.isLost && c.Has != HasNone && !site.Wait.isLastStep():
+	case p.isLost && c.Has != HasNone && !site.UpdateHold.isLastStep():
 		r.repair(c, p, &step)
 	}
-	step.Checks = site.Checks && p.checkAt(!site.Unchecked) != nil && p.State == Running
+	step.CallsCheck = site.CallsCheck && p.checkAt(!site.Unchecked) != nil && p.State == Running
 	step.FailsCheck = site.FailsCheck && (p.Check.Failures > 0 || p.failedCheck() && !p.Check.Okay)
 	if site.Due == DueNeither { // like a unit of a replaced update, it is untested if that update comes again
 		step.InWave, step.FailsCheck = p.InWave, p.failedCheck()
 	}
-	step.FetchesModules, step.FetchesGood = site.FetchesModules && !p.hasUpdate, site.FetchesGood && !p.hasGood
+	step.FetchesModules, step.FetchesGoodModules = site.FetchesModules && !p.hasUpdate, site.FetchesGoodModules && !p.hasGood
 	if !p.backsUp {
-		step.BacksUp = 0
+		step.BackupBeforeRevision = 0
 	}
 	r.recordAttempt(c, p.Cluster, &step)
 	return step
 }
 
-// repair gives a member without a unit the update if its site has that, and otherwise the good revision.
+// repair recreates the missing unit of a member. The member gets the update (the newest revision) if the rest of the
+// site has the update, and otherwise the good revision.
 func (r *round) repair(c *Cluster, p part, step *Step) {
 	due, alone := DueGood, *p.Cluster
 	switch {
@@ -142,30 +145,31 @@ func (r *round) repair(c *Cluster, p part, step *Step) {
 		return
 	}
 	if hold := r.firstHold(&alone, Repair); hold != (Hold{}) {
-		step.GoodWait = hold
+		step.GoodHold = hold
 		return
 	}
 	step.Due, step.Begins = due, Repair
 }
 
-// ownGates are those whose facts differ between the members at a site. A return or a repair passes them for each
-// member, so that the hold of one keeps no rejected revision in another.
+// ownGates are the gates whose inputs differ between the members at a site. A ReturnToGood or a Repair evaluates them
+// for each member separately, so that one blocked member does not keep another member on a rejected revision.
 var ownGates = []gate{unverified, planned, offline, restoring}
 
 func (r *round) ownHold(c *Cluster, p part, change Change) Hold {
 	return r.firstOf(ownGates, c.withFactsOf(p), change)
 }
 
-// withFactsOf returns a site with one member's facts for ownGates.
+// withFactsOf returns a copy of a site in which the fields that ownGates read come from one member.
 func (c *Cluster) withFactsOf(p part) *Cluster {
 	site := *c
-	site.Link, site.Full, site.Broken = p.Link, p.Full, p.Broken
+	site.Link, site.VolumeFull, site.InfrastructureDown = p.Link, p.VolumeFull, p.InfrastructureDown
 	site.Unverified, site.Restoring, site.GoodHold = p.Unverified, p.Restoring, p.named(p.GoodHold)
 	return &site
 }
 
-// freestPart returns a member that lacks the good revision at a site: one that ownGates admit, if there is one.
-func (r *round) freestPart(c *Cluster, change Change) part {
+// leastBlockedPart returns a member that lacks the good revision at a site. It prefers a member that ownGates do not
+// block.
+func (r *round) leastBlockedPart(c *Cluster, change Change) part {
 	at := slices.IndexFunc(c.parts, func(p part) bool { return lacksGood(p) && r.ownHold(c, p, change) == Hold{} })
 	if at < 0 {
 		at = slices.IndexFunc(c.parts, lacksGood) // fallbackOf has found one
@@ -176,7 +180,8 @@ func (r *round) freestPart(c *Cluster, change Change) part {
 // isNew reports whether the group's good revision lacks the member.
 func (s *Situation) isNew() bool { return s.Good != nil && s.Good.Withdrawn }
 
-// withdrawals returns Decision.Withdraws for a member. It leaves each site when the others go back there.
+// withdrawals returns the function Decision.Withdraws for a member. The member leaves a site when the other members
+// there change to a revision that does not include it.
 func (r *round) withdrawals(s *Situation) func(cluster string) bool {
 	if !s.Withdrawn && !s.isNew() && !r.all.any((*Cluster).isGoingBack) {
 		return nil
@@ -189,7 +194,7 @@ func (r *round) withdrawals(s *Situation) func(cluster string) bool {
 		case r.all[at].isGoingBack() && r.steps[at].Begins == 0:
 			return s.cameAfter(r.all[at].ChangedFrom) && !r.all[at].ranBeforeChange(s)
 		case r.steps[at].Due == DueGood:
-			return s.isNew() && (s.Withdrawn || r.steps[at].Begins == Return)
+			return s.isNew() && (s.Withdrawn || r.steps[at].Begins == ReturnToGood)
 		}
 		return s.Withdrawn && r.steps[at].Due == DueUpdate
 	}

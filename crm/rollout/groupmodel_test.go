@@ -188,7 +188,7 @@ func (s *state) loseMember(m, i int) {
 
 // readGroup is ReadGroup, with what the dispatcher adds to it.
 func (sc *scenario) readGroup(s *state) Group {
-	var subjects []Subject
+	var subjects []DeploymentInput
 	for m := range memberKeys {
 		if m == 0 || !sc.newMember || s.newest > 1 {
 			subjects = append(subjects, sc.subject(s, m))
@@ -204,7 +204,7 @@ func (sc *scenario) readGroup(s *state) Group {
 				c.Check.Failures = model.CheckFailures
 			}
 			if u.aged || u.state == Running && u.revision != s.newest {
-				c.For = tick
+				c.TimeInPhase = tick
 			}
 			if m == 1 && s.holdsObjects(i) {
 				c.UpdateHold = objectsHold
@@ -215,7 +215,7 @@ func (sc *scenario) readGroup(s *state) Group {
 }
 
 // subject returns a member as it is stored once its newest revision is.
-func (sc *scenario) subject(s *state, m int) Subject {
+func (sc *scenario) subject(s *state, m int) DeploymentInput {
 	own := s.member(m)
 	d := model.Deployment{Key: memberKeys[m], Placement: &model.Placement{Everywhere: true}, Rollout: new(sc.rollout)}
 	d.Rollout.Group = "shop"
@@ -230,8 +230,8 @@ func (sc *scenario) subject(s *state, m int) Subject {
 		d.Rollout.Approved = update.Approval()
 	}
 	units := own.records()
-	return Subject{
-		Deployment: &d, History: history, Plan: new(planOf(update)), Units: units, Stored: units, Defaults: Defaults{Deadline: deadlineTicks * tick},
+	return DeploymentInput{
+		Deployment: &d, History: history, Plan: new(planOf(update)), Units: units, StoredUnits: units, Defaults: Defaults{Deadline: deadlineTicks * tick},
 		PlanGood: func(good model.Revision) (plan.Plan, error) { return planOf(good), nil },
 		Site:     func(name string) Site { return sc.site(s, slices.Index(siteNames[:], name)) },
 	}
@@ -262,7 +262,7 @@ func (s *state) history(own *state, d model.Deployment) History {
 
 func planOf(r model.Revision) plan.Plan {
 	units := []model.DeploymentUnit{{ID: "unit", StandsFor: r.Template, TargetCluster: "a"}, {ID: "unit", StandsFor: r.Template, TargetCluster: "b"}}
-	return plan.Plan{Template: r.Template, Functions: r.Deployment.Functions, Selection: "all", Units: units}
+	return plan.Plan{Template: r.Template, Functions: r.Deployment.Functions, SiteSelection: "all", Units: units}
 }
 
 // records returns those of a member's units, which change in place.
@@ -343,13 +343,13 @@ func decideGroup(g Group, clock Clock) *groupDecision {
 		}
 		for i, step := range d.Steps {
 			c := &g[m].Clusters[i]
-			shares[m].steps[i], shares[m].renumbers[i] = step, c.Misnumbered || c.Has == HasUpdate && !c.Unchanged && step.Begins == Release
-			if sites[i].Checks = sites[i].Checks || step.Checks; step.Begins != 0 && (step.Begins != Repair || merged[i].Has == HasNone) {
+			shares[m].steps[i], shares[m].renumbers[i] = step, c.HasRejectedNumber || c.Has == HasUpdate && !c.Unchanged && step.Begins == Release
+			if sites[i].CallsCheck = sites[i].CallsCheck || step.CallsCheck; step.Begins != 0 && (step.Begins != Repair || merged[i].Has == HasNone) {
 				sites[i].Due, sites[i].Begins, sites[i].Revocable = step.Due, step.Begins, step.Revocable
 			}
 		}
 	}
-	return &groupDecision{Decision{Status: decisions[0].Status, Steps: sites, Again: decisions[0].Again}, shares}
+	return &groupDecision{Decision{Status: decisions[0].Status, Steps: sites, RequeueAfter: decisions[0].RequeueAfter}, shares}
 }
 
 // write records a decision in the order of decision.Write.split, with each site in a part of its own.
@@ -408,7 +408,7 @@ func (s *state) carryOutShare(i int, share *shared, due uint8) {
 	if step.Due != DueNeither {
 		u.inWave = step.InWave
 	}
-	u.called, u.sent = step.Checks, u.revision == s.newest && (u.sent || !u.offline)
+	u.called, u.sent = step.CallsCheck, u.revision == s.newest && (u.sent || !u.offline)
 	s.tidy(i)
 }
 

@@ -29,7 +29,7 @@ func (h History) restores(r *model.Revision) uint64 {
 	return number
 }
 
-// originOf follows rollbacks to the number of the revision that was released.
+// originOf returns the number under which the content of r was first released. It follows each rollback to its target.
 func (h History) originOf(r *model.Revision) (number uint64) {
 	for number = r.Revision; r != nil && h.restores(r) != 0; r = h.Find(number) {
 		number = r.ReturnTarget()
@@ -37,8 +37,8 @@ func (h History) originOf(r *model.Revision) (number uint64) {
 	return number
 }
 
-// hasPassed reports whether a revision became good, and has no rejection of its own. A rollback to such a revision
-// is good from its start.
+// hasPassed reports whether a revision became good and is not marked as rejected. A rollback to a good revision counts
+// as good from its start.
 func (h History) hasPassed(r *model.Revision) bool {
 	return r.Rejected == nil && (r.GoodSince != nil || h.restores(r) != 0)
 }
@@ -82,14 +82,17 @@ func (h History) lastWordOn(number uint64) (witness uint64, rejected bool) {
 	return 0, false
 }
 
-// The newest revisions are kept to be read, and the good contents to be returned to.
+// Retention: the newest keptNewest revisions are kept for users to read, and the last keptGood distinct good contents
+// are kept as rollback targets.
 const keptNewest, keptGood = 10, 5
 
-// Unused returns the revisions that may be dropped, the oldest first. pinned is the target of return_to, or 0.
+// Unused returns the numbers of the revisions that may be deleted, the oldest first. pinned is the revision that the
+// deployment's return_to names, or 0.
 func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint64) {
 	kept := map[uint64]bool{0: true}
 	var keep func(number uint64)
-	// A drop must not change what the other revisions mean.
+	// keep also keeps the revisions on which the meaning of this one depends: its rollback target, and the revision
+	// that says whether it is rejected.
 	keep = func(number uint64) {
 		if kept[number] {
 			return
@@ -113,11 +116,11 @@ func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint
 	hasTried := false
 	for i := range slices.Backward(h) {
 		r := &h[i]
-		if len(good) < keptGood && h.IsWayBack(r) && !slices.ContainsFunc(good, r.HasContentOf) {
+		if len(good) < keptGood && h.IsGoodRollbackTarget(r) && !slices.ContainsFunc(good, r.HasContentOf) {
 			good = append(good, r)
 			keep(r.Revision)
 		}
-		if !hasTried && isTried(*r) && h.IsWayBack(r) { // an untried member may have to go back that far
+		if !hasTried && isTried(*r) && h.IsGoodRollbackTarget(r) { // an untried member may have to go back that far
 			hasTried = true
 			keep(r.Revision)
 		}
@@ -133,7 +136,8 @@ func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint
 	return numbers
 }
 
-// IsWayBack reports whether a rollback to a revision is a return. Any other rollback is an ordinary release.
-func (h History) IsWayBack(r *model.Revision) bool {
+// IsGoodRollbackTarget reports whether a revision is good and not rejected, so that a rollback to it is good at once. A
+// rollback to any other revision is rolled out like an ordinary release.
+func (h History) IsGoodRollbackTarget(r *model.Revision) bool {
 	return r.GoodSince != nil && !h.Rejects(r.Revision)
 }

@@ -43,7 +43,7 @@ func TestRevisionsAreKeptByUse(t *testing.T) {
 func TestAnUrgentFixDoubtsOneRevision(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]uint64{"x+ y+~ z": 2, "w+ x+~ y+~ v z": 3, "w+ x+~ y~ z": 0, "x+~ y+ z": 0, "x+~ z": 0} {
-		if got := append(historyOf(text).doubtedByAFix(), model.Revision{})[0].Revision; got != want {
+		if got := append(historyOf(text).demotedByUrgentFix(), model.Revision{})[0].Revision; got != want {
 			t.Errorf("%s: got revision %d, want %d", text, got, want)
 		}
 	}

@@ -9,13 +9,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A revision of a group is stored as one revision of each member, all with the same number, the same standing and the
-// same model.GroupRevision. So each member's history gives the same answers. This file keeps it that way.
+// A revision of a group is stored as one revision of each member, called that member's part. All parts have the same
+// number, the same good or rejected status, and the same model.GroupRevision, so each member's history gives the same
+// answers. This file maintains that invariant.
 
 // subjects are the members of a group, or one deployment that is in no group.
-type subjects []Subject
+type subjects []DeploymentInput
 
-func (all subjects) any(is func(*Subject) bool) bool {
+func (all subjects) any(is func(*DeploymentInput) bool) bool {
 	for i := range all {
 		if is(&all[i]) {
 			return true
@@ -24,7 +25,7 @@ func (all subjects) any(is func(*Subject) bool) bool {
 	return false
 }
 
-// newest returns the highest number that any member has.
+// newest returns the highest revision number that any member has.
 func (all subjects) newest() (number uint64) {
 	for i := range all {
 		number = max(number, all[i].Deployment.Revision)
@@ -34,17 +35,17 @@ func (all subjects) newest() (number uint64) {
 
 // haveUnitOf reports whether some member has a stored unit of a revision.
 func (all subjects) haveUnitOf(number uint64) bool {
-	return all.any(func(s *Subject) bool {
-		return slices.ContainsFunc(s.Stored, func(u model.UnitStatus) bool { return u.Revision == number })
+	return all.any(func(s *DeploymentInput) bool {
+		return slices.ContainsFunc(s.StoredUnits, func(u model.UnitStatus) bool { return u.Revision == number })
 	})
 }
 
-// areAligned reports whether the newest revisions of the members are the parts of one. A member that has none yet
-// does not count.
+// areAligned reports whether the newest revisions of all members belong to the same group revision. A member that has
+// no revision yet is ignored.
 func (all subjects) areAligned() bool {
 	name := all[0].Deployment.Group()
 	var first *model.Revision
-	return name == "" || !all.any(func(s *Subject) bool {
+	return name == "" || !all.any(func(s *DeploymentInput) bool {
 		r := s.History.Find(s.Deployment.Revision)
 		first = cmp.Or(first, r)
 		isAPart := r != nil && r.Group.Name == name && r.Group == first.Group && r.Revision == first.Revision
@@ -52,8 +53,8 @@ func (all subjects) areAligned() bool {
 	})
 }
 
-// align gives all members the same revisions: a baseline if they have just joined, and placeholders for those from
-// before a member came.
+// align gives all members the same revision numbers. It adds a baseline revision if the members have just joined, and
+// placeholders for the revisions from before a member joined.
 func (all subjects) align() {
 	if all[0].Deployment.Group() == "" {
 		if h := all[0].History; slices.ContainsFunc(h, isWithdrawn) { // it has left a group
@@ -75,14 +76,14 @@ func (all subjects) align() {
 	for i := range all {
 		histories[i] = all[i].History
 	}
-	for i, h := range Pad(histories) {
+	for i, h := range PadHistories(histories) {
 		all[i].History = h
 	}
 }
 
-// Pad returns the histories of a group's members, with a withdrawn placeholder for each of the group's revisions that a
-// member has no part in.
-func Pad(histories []History) []History {
+// PadHistories returns the histories of a group's members with their gaps filled. For each revision of the group that
+// does not include a member, that member's history gets a placeholder that is marked Withdrawn.
+func PadHistories(histories []History) []History {
 	var newest model.Revision
 	for _, h := range histories {
 		if len(h) > 0 && h[len(h)-1].Revision > newest.Revision {
@@ -114,19 +115,20 @@ func placeholderOf(r model.Revision) model.Revision {
 
 func isWithdrawn(r model.Revision) bool { return r.Withdrawn }
 
-// isPlaceholder reports whether Pad has made a revision. It is never stored.
+// isPlaceholder reports whether a revision was made by PadHistories. Such a revision is never stored.
 func isPlaceholder(r model.Revision) bool { return r.Withdrawn && r.DeploymentKey == "" }
 
-// withdrawnRevision returns a member's part in a revision that lacks it.
+// withdrawnRevision returns the revision that a member stores for a group revision that does not include the member.
 func withdrawnRevision(d *model.Deployment, number uint64) model.Revision {
 	document := *d
 	document.Meta, document.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	return model.Revision{Revision: number, DeploymentKey: d.Key, Generation: d.Generation, Withdrawn: true, Deployment: document}
 }
 
-// revisionsAt returns each member's part of a revision. An operator lifts the windows for all members at once.
+// revisionsAt returns each member's revision with the given number. If an operator has lifted the windows for one
+// member, they are lifted for all members.
 func (all subjects) revisionsAt(number uint64) []model.Revision {
-	lifts := all.any(func(s *Subject) bool { return s.History.Find(number).LiftsWindows })
+	lifts := all.any(func(s *DeploymentInput) bool { return s.History.Find(number).LiftsWindows })
 	parts := make([]model.Revision, len(all))
 	for i := range all {
 		parts[i] = *all[i].History.Find(number)
@@ -135,8 +137,9 @@ func (all subjects) revisionsAt(number uint64) []model.Revision {
 	return parts
 }
 
-// mark makes new revisions of the members the parts of one.
-func (all subjects) mark(parts []model.Revision) {
+// assignGroupRevision sets the same model.GroupRevision on the members' new revisions, which makes them one revision of
+// the group.
+func (all subjects) assignGroupRevision(parts []model.Revision) {
 	group := model.GroupRevision{Name: all[0].Deployment.Group(), Since: parts[0].Revision}
 	if group.Name == "" {
 		return
@@ -162,15 +165,15 @@ func digestOf(parts []model.Revision) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", contents)))
 }
 
-// agree gives the members' situations what only the whole group knows.
-func (all subjects) agree(found Group) {
-	lead, discord, keys := found.lead().Policy, all.discord(), make([]string, len(found))
+// shareGroupState copies into each member's situation the facts that depend on the whole group.
+func (all subjects) shareGroupState(found Group) {
+	lead, discord, keys := found.lead().Policy, all.conflictHold(), make([]string, len(found))
 	for i := range found {
 		keys[i] = found[i].Key
 	}
 	for i := range found {
 		p := &found[i].Policy
-		p.Members, p.Discord = keys, discord
+		p.Members, p.ConflictHold = keys, discord
 		if found[i].Withdrawn {
 			p.Passed, p.Rollback = lead.Passed, lead.Rollback
 		}
@@ -180,22 +183,22 @@ func (all subjects) agree(found Group) {
 	}
 }
 
-// restoreAll gives a member its document for a rollback, even if the update has not changed it. It would otherwise
-// follow its package, while the others are pinned.
-func (s *Subject) restoreAll(found *Situation) {
+// restoreAll sets the document that a rollback stores for a member, even if the update has not changed that member.
+// Otherwise the member would keep following its package, while the rollback pins the classes of the other members.
+func (s *DeploymentInput) restoreAll(found *Situation) {
 	if found.Withdrawn && !found.Good.Withdrawn {
 		found.Policy.Fallback = FallbackRestore
 	}
-	if found.Restored != nil {
+	if found.RollbackDocument != nil {
 		return
 	}
 	now := *s.Deployment
 	now.ChangeRollout(func(r *model.Rollout) { r.LoseObjects, r.Approved = "", "" })
-	found.Restored = new(s.History.Restore(*found.Good, &now))
+	found.RollbackDocument = new(s.History.Restore(*found.Good, &now))
 }
 
-// discord returns why the members can't be released together, or the zero Hold.
-func (all subjects) discord() Hold {
+// conflictHold returns why the members cannot be released together, or the zero Hold.
+func (all subjects) conflictHold() Hold {
 	members := make([]*model.Deployment, len(all))
 	for i := range all {
 		members[i] = all[i].Deployment

@@ -8,29 +8,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file merges the members' views of each site. The dispatcher stores the records of one site in one command, so a
-// release has either begun for all members there, or for none.
+// This file merges the views that the deployments of a group (its members) have of each site. The dispatcher stores the
+// unit records of one site in one command, so a release has either begun for all members there, or for none.
 
 // part is one member's view of a site.
 type part struct {
 	*Cluster
 	of *Situation
-	// memberAt and clusterAt are its indices in the group, and in the member's clusters.
+	// memberAt is the member's index in the group. clusterAt is the site's index in the member's Clusters.
 	memberAt, clusterAt int
 	// isKeptOut means that the member selects the site, but gets no unit there.
 	isKeptOut bool
-	// isAwaited means that the site runs a revision from before the member came. isLost means that the member has no
-	// unit for any other reason.
+	// isAwaited means that the member has no unit here because the site runs a revision from before the member joined.
+	// isLost means that the member has no unit here for any other reason.
 	isAwaited, isLost bool
-	// hasUpdate and hasGood mean that the member needs no release, and no change to the good revision.
+	// hasUpdate means that the member needs no change to be at the update (the newest revision). hasGood means that it
+	// needs no change to be at the good revision.
 	hasUpdate, hasGood bool
-	// backsUp is set by askForBackups.
+	// backsUp means that the member is to be backed up now. askForBackups sets it.
 	backsUp bool
 }
 
 func lacksGood(p part) bool { return !p.hasGood && !p.isKeptOut }
 
-// named returns a member's hold with its name.
+// named returns h with the member's key put before its text.
 func (p part) named(h Hold) Hold {
 	if h.Cause != "" {
 		h.Text = p.of.Key + ": " + h.Text
@@ -38,7 +39,8 @@ func (p part) named(h Hold) Hold {
 	return h
 }
 
-// checkAt returns the member's check for a site that is in a wave, or else has caught up. It may be nil.
+// checkAt returns the member's check, or nil. That is the update's check if the site is in a wave, and otherwise the
+// good revision's check.
 func (p part) checkAt(inWave bool) *model.RolloutCheck {
 	if inWave {
 		return p.of.Policy.Check
@@ -56,9 +58,9 @@ func (g Group) sites(policy *Policy) []Cluster {
 		}
 	}
 	for i := range g {
-		for _, name := range g[i].KeptOut {
+		for _, name := range g[i].ExcludedSites {
 			if len(views[name]) > 0 {
-				views[name] = append(views[name], part{Cluster: &Cluster{Name: name, Untried: true}, of: &g[i], isKeptOut: true})
+				views[name] = append(views[name], part{Cluster: &Cluster{Name: name, NeverRanHere: true}, of: &g[i], isKeptOut: true})
 			}
 		}
 	}
@@ -73,19 +75,19 @@ var neverOpen = model.WindowOf(model.WindowNever)
 
 func mergeSite(policy *Policy, parts []part) Cluster {
 	first := parts[0].Cluster
-	c := Cluster{Name: first.Name, Silence: first.Silence, Window: first.Window, Canary: first.Canary, Untried: true, Unchanged: true, SameAsGood: true, parts: parts}
+	c := Cluster{Name: first.Name, SinceLastAnswer: first.SinceLastAnswer, Window: first.Window, Canary: first.Canary, NeverRanHere: true, Unchanged: true, SameAsGood: true, parts: parts}
 	c.classifyParts(policy)
 	for _, p := range c.parts {
-		c.Link, c.Full, c.Broken = max(c.Link, p.Link), cmp.Or(c.Full, p.Full), c.Broken || p.Broken
+		c.Link, c.VolumeFull, c.InfrastructureDown = max(c.Link, p.Link), cmp.Or(c.VolumeFull, p.VolumeFull), c.InfrastructureDown || p.InfrastructureDown
 		c.Unverified, c.Restoring = c.Unverified || p.Unverified, max(c.Restoring, p.Restoring)
 		c.UpdateHold, c.GoodHold = cmp.Or(c.UpdateHold, p.named(p.UpdateHold)), cmp.Or(c.GoodHold, p.named(p.GoodHold))
-		c.Untried, c.Unchanged, c.SameAsGood = c.Untried && p.Untried, c.Unchanged && p.Unchanged, c.SameAsGood && p.SameAsGood
+		c.NeverRanHere, c.Unchanged, c.SameAsGood = c.NeverRanHere && p.NeverRanHere, c.Unchanged && p.Unchanged, c.SameAsGood && p.SameAsGood
 		c.Backup.Begun = c.Backup.Begun || p.Backup.Begun
 		if c.Backup.Failure == "" && p.Backup.Failure != "" {
 			c.Backup.Failure = p.of.Key + ": " + p.Backup.Failure
 		}
 		c.mergeHealth(p)
-		c.Turn.merge(p)
+		c.Preparation.merge(p)
 		c.mergeAttempt(p)
 		if p.isKeptOut {
 			c.refused, c.Window = p.of.Key, neverOpen
@@ -99,40 +101,42 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 	return c
 }
 
-// mergeHealth adds a member. Any member's trouble makes the site sick, and any member's new content may be its cause.
+// mergeHealth merges one member's health into the site's. The site is sick if any member has trouble, and its revision
+// is suspected if that of any member is.
 func (c *Cluster) mergeHealth(p part) {
-	c.Excuse, c.Suspect = cmp.Or(c.Excuse, p.Excuse), c.Suspect || p.Suspect
+	c.PriorSickness, c.RevisionSuspected = cmp.Or(c.PriorSickness, p.PriorSickness), c.RevisionSuspected || p.RevisionSuspected
 	if c.Trouble == "" && p.Trouble != "" {
 		c.Trouble = p.of.Key + ": " + p.Trouble
 	}
-	if c.Exam.ailment() == "" {
-		c.Exam = p.Exam
-		c.Exam.Method = p.of.Key
+	if c.PreCheck.problem() == "" {
+		c.PreCheck = p.PreCheck
+		c.PreCheck.Method = p.of.Key
 	}
 }
 
-// mergeAttempt adds a member. Any member's obstacle is that of the site.
+// mergeAttempt merges one member's last change into the site's. If any member cannot start its new pods, that counts
+// for the whole site.
 func (c *Cluster) mergeAttempt(p part) {
 	c.ChangedFrom, c.Setback = max(c.ChangedFrom, p.ChangedFrom), cmp.Or(c.Setback, p.Setback)
-	c.IsUnsettled = c.IsUnsettled || p.IsUnsettled
-	if c.Obstacle == "" && p.Obstacle != "" {
-		c.Obstacle, c.ObstacleFor = p.of.Key+": "+p.Obstacle, p.ObstacleFor
+	c.ChangeUnfinished = c.ChangeUnfinished || p.ChangeUnfinished
+	if c.StartObstacle == "" && p.StartObstacle != "" {
+		c.StartObstacle, c.ObstacleAge = p.of.Key+": "+p.StartObstacle, p.ObstacleAge
 	}
 }
 
-// merge adds a member. The site waits for the modules of all members that change.
-func (t *Turn) merge(p part) {
-	t.Begun, t.For = t.Begun || p.Turn.Begun, max(t.For, p.Turn.For)
-	add := func(site *Download, own Download, isNeeded bool) {
-		if isWorse := own.Unusable || site.Progress == ""; isNeeded && own.Lacks && isWorse {
+// merge merges one member's preparation into the site's. The site waits for the modules of all members that change.
+func (t *Preparation) merge(p part) {
+	t.Begun, t.Elapsed = t.Begun || p.Preparation.Begun, max(t.Elapsed, p.Preparation.Elapsed)
+	add := func(site *ModuleDownload, own ModuleDownload, isNeeded bool) {
+		if isWorse := own.Unusable || site.Progress == ""; isNeeded && own.Incomplete && isWorse {
 			*site = own
 		}
 	}
-	add(&t.Update, p.Turn.Update, !p.hasUpdate)
-	add(&t.Good, p.Turn.Good, !p.hasGood)
+	add(&t.Update, p.Preparation.Update, !p.hasUpdate)
+	add(&t.Good, p.Preparation.Good, !p.hasGood)
 }
 
-// classifyParts says what each member lacks at the site, and which revision the site has as a whole.
+// classifyParts determines what each member lacks at the site, and which revision the site has as a whole.
 func (c *Cluster) classifyParts(policy *Policy) {
 	isOccupied, hasBegun := false, policy.Passed
 	for _, p := range c.parts {
@@ -143,11 +147,11 @@ func (c *Cluster) classifyParts(policy *Policy) {
 	}
 	for i := range c.parts {
 		p := &c.parts[i]
-		p.isAwaited = isOccupied && p.Has == HasNone && p.Untried && p.of.cameAfter(c.Revision)
+		p.isAwaited = isOccupied && p.Has == HasNone && p.NeverRanHere && p.of.cameAfter(c.Revision)
 		p.isLost = p.Has == HasNone && !p.isAwaited
 		getsItByRepair := p.isLost && isOccupied && hasBegun && p.UpdateHold == Hold{}
 		p.hasUpdate = p.Has == HasUpdate || getsItByRepair
-		p.hasGood = p.Has == HasGood || p.Has == HasUpdate && p.Former == HasGood
+		p.hasGood = p.Has == HasGood || p.Has == HasUpdate && p.FormerContent == HasGood
 		if p.of.isNew() {
 			p.hasGood = p.Has == HasNone || p.MayHoldObjects
 		}
@@ -158,11 +162,12 @@ func (c *Cluster) classifyParts(policy *Policy) {
 	if c.Has == HasGood && (isEmpty || policy.Passed) { // only lost members lack anything
 		c.Has = HasNone
 	}
-	c.Older = c.Has == HasOlder
+	c.RunsOlderRevision = c.Has == HasOlder
 }
 
-// cameAfter reports whether the member was no part of the group at a revision, or at a later one. The history from
-// before its deletion is lost, and the sites must get it back.
+// cameAfter reports whether the member joined the group after the given revision, that is, whether it was absent from
+// that revision or a later one. It is false for a member that was deleted and applied again: the history from before
+// the deletion is lost, and the sites must get the member back.
 func (s *Situation) cameAfter(number uint64) bool {
 	for _, r := range slices.Backward(s.History) {
 		if r.Withdrawn || r.Rejoined {
@@ -172,7 +177,8 @@ func (s *Situation) cameAfter(number uint64) bool {
 	return false
 }
 
-// contentOfParts returns HasUpdate if all members have it, and otherwise the content that most needs a change.
+// contentOfParts returns HasUpdate if all members have the update. Otherwise it returns the members' Content that most
+// needs a change.
 func contentOfParts(parts []part) Content {
 	if !slices.ContainsFunc(parts, func(p part) bool { return !p.hasUpdate }) {
 		return HasUpdate
@@ -192,15 +198,16 @@ func (p part) countsAs() Content {
 		return HasGood
 	case p.isAwaited:
 		return HasOlder
-	case p.of.isNew() && (p.Has == HasOlder || p.Former == HasOlder): // it has joined before it passed, and must serve on
+	case p.of.isNew() && (p.Has == HasOlder || p.FormerContent == HasOlder): // it has joined before it passed, and must serve on
 		return HasOther
 	case p.Has == HasUpdate:
-		return p.Former
+		return p.FormerContent
 	}
 	return p.Has
 }
 
-// isMixed reports whether the members at a site have no revision in common, as after a repair at a site that is behind.
+// isMixed reports whether the members at a site run different revisions of the group. That can happen when a missing
+// unit is recreated at a site that is behind.
 func (c *Cluster) isMixed() bool {
 	if c.parts == nil || c.Has == HasNone || c.Has == HasUpdate {
 		return false
@@ -214,8 +221,8 @@ func (c *Cluster) isMixed() bool {
 	return !slices.ContainsFunc(c.parts[0].of.History, func(r model.Revision) bool { return r.Group.Name != "" && allHave(r.Revision) })
 }
 
-// lacks reports whether a member is known to have something else than its part of the group's revision. One that a
-// repair is about to reach does not.
+// lacks reports whether a member is known to run something else than the given revision of the group. It is false for a
+// member whose missing unit is about to be recreated.
 func (p part) lacks(number uint64) bool {
 	due, own := p.of.History.Find(number), p.of.History.Find(p.Revision)
 	switch {
@@ -227,7 +234,7 @@ func (p part) lacks(number uint64) bool {
 	return own != nil && own.Template != due.Template
 }
 
-// only returns the parts for which a condition holds, or all parts if it holds for none.
+// only returns the parts that satisfy a predicate, or all parts if none does.
 func (c *Cluster) only(is func(part) bool) []part {
 	if !slices.ContainsFunc(c.parts, is) {
 		return c.parts
@@ -235,12 +242,13 @@ func (c *Cluster) only(is func(part) bool) []part {
 	return slices.DeleteFunc(slices.Clone(c.parts), func(p part) bool { return !is(p) })
 }
 
-// mergeServing judges by the units that a release would change, so that a fix for one member waits for no window. A site
-// that has the update counts against max_unavailable unless all units serve that the update affects.
+// mergeServing sets the site's Serves and Down from the units that a release would change, so that the fix for one
+// member that is down waits for no window. A site that has the update serves only if all units that the update affects
+// serve; otherwise it counts against max_unavailable.
 func (c *Cluster) mergeServing() {
 	c.Down = true
 	for _, p := range c.only(func(p part) bool { return !p.hasUpdate && (p.Has != HasNone || p.Down) }) {
-		c.Serves, c.Down, c.DownIn = c.Serves || p.Serves, c.Down && p.Down, max(c.DownIn, p.DownIn)
+		c.Serves, c.Down, c.TimeUntilDown = c.Serves || p.Serves, c.Down && p.Down, max(c.TimeUntilDown, p.TimeUntilDown)
 	}
 	if c.Has == HasUpdate {
 		c.Serves = !slices.ContainsFunc(c.only(isAffected), func(p part) bool { return !p.Serves })
@@ -250,7 +258,7 @@ func (c *Cluster) mergeServing() {
 // isAffected reports whether a member is changed or tested at a site that has the update.
 func isAffected(p part) bool { return !p.Unchanged || p.InWave || p.Unchecked }
 
-// mergeProgress describes the site by the member that has come least far, among those that are changed or tested.
+// mergeProgress takes the site's progress from its slowest member, among the members that are changed or tested.
 func (c *Cluster) mergeProgress() {
 	counts := isAffected
 	if c.Has == HasGood {
@@ -258,14 +266,14 @@ func (c *Cluster) mergeProgress() {
 	}
 	counted := c.only(counts)
 	last := slices.MinFunc(counted, func(a, b part) int {
-		return cmp.Or(cmp.Compare(b.State.trouble(), a.State.trouble()), first(a.failedCheck(), b.failedCheck()), cmp.Compare(a.For, b.For))
+		return cmp.Or(cmp.Compare(b.State.trouble(), a.State.trouble()), first(a.failedCheck(), b.failedCheck()), cmp.Compare(a.TimeInPhase, b.TimeInPhase))
 	})
-	c.State, c.For, c.Unit, c.Heard, c.member = last.State, last.For, last.Unit, last.Heard, last.of.Key
+	c.State, c.TimeInPhase, c.Unit, c.LastMessage, c.member = last.State, last.TimeInPhase, last.Unit, last.LastMessage, last.of.Key
 	for _, p := range counted {
 		c.InWave, c.Unchecked = c.InWave || p.InWave && c.Has == HasUpdate, c.Unchecked || p.Unchecked
-		c.Sent, c.Queued = c.Sent || p.Sent && !p.Unchanged && c.Has == HasUpdate, c.Queued || p.Queued
+		c.UpdateSent, c.Queued = c.UpdateSent || p.UpdateSent && !p.Unchanged && c.Has == HasUpdate, c.Queued || p.Queued
 		if c.State == Running {
-			c.For = min(c.For, p.For) // the soak counts from the last start
+			c.TimeInPhase = min(c.TimeInPhase, p.TimeInPhase) // the soak counts from the last start
 		}
 	}
 }
@@ -275,7 +283,8 @@ func (p part) failedCheck() bool { return p.Unit != nil && p.Unit.FailsCheck }
 // trouble orders the states from the best to the worst.
 func (s State) trouble() int { return slices.Index([]State{Running, Starting, Failing, Refused}, s) }
 
-// mergeChecks sums up the members' checks. The site's check is okay if all are, and otherwise has the worst result.
+// mergeChecks combines the members' checks. The site's check is okay if the checks of all members are okay, and
+// otherwise has the worst result.
 func (c *Cluster) mergeChecks() {
 	okay, busy := true, false
 	for _, p := range c.parts {
@@ -284,7 +293,7 @@ func (c *Cluster) mergeChecks() {
 			continue
 		}
 		okay, busy = okay && p.Check.Okay, busy || p.Check.Busy
-		isFirstTrouble := c.Check.Method == "" && p.Check.Unreached != ""
+		isFirstTrouble := c.Check.Method == "" && p.Check.UnreachedReason != ""
 		if p.Check.Failures > c.Check.Failures || isFirstTrouble {
 			c.Check = p.Check
 			c.Check.Method = p.of.methodOf(check)

@@ -14,21 +14,21 @@ import (
 
 // views are what a member may have at a site. Revision 3 is good, and revision 5 is the update.
 var views = map[string]Cluster{
-	"update":    {Has: HasUpdate, Former: HasOther, Revision: 5, State: Running, Serves: true},
-	"starting":  {Has: HasUpdate, Former: HasOther, Revision: 5},
-	"failing":   {Has: HasUpdate, Former: HasOther, Revision: 5, State: Failing, Down: true},
-	"ahead":     {Has: HasUpdate, Former: HasOther, Revision: 4, State: Running, Serves: true},
-	"same":      {Has: HasUpdate, Former: HasGood, Revision: 3, State: Running, Serves: true, Unchanged: true},
-	"same-down": {Has: HasUpdate, Former: HasGood, Revision: 3, State: Failing, Down: true, Unchanged: true},
+	"update":    {Has: HasUpdate, FormerContent: HasOther, Revision: 5, State: Running, Serves: true},
+	"starting":  {Has: HasUpdate, FormerContent: HasOther, Revision: 5},
+	"failing":   {Has: HasUpdate, FormerContent: HasOther, Revision: 5, State: Failing, Down: true},
+	"ahead":     {Has: HasUpdate, FormerContent: HasOther, Revision: 4, State: Running, Serves: true},
+	"same":      {Has: HasUpdate, FormerContent: HasGood, Revision: 3, State: Running, Serves: true, Unchanged: true},
+	"same-down": {Has: HasUpdate, FormerContent: HasGood, Revision: 3, State: Failing, Down: true, Unchanged: true},
 	"good":      {Has: HasGood, Revision: 3, State: Running, Serves: true},
 	"good-held": {Has: HasGood, Revision: 3, State: Running, Serves: true, UpdateHold: objectsHold},
 	"good-down": {Has: HasGood, Revision: 3, State: Failing, Down: true},
 	"other":     {Has: HasOther, Revision: 4, Serves: true},
-	"older":     {Has: HasOlder, Revision: 1, Serves: true, Older: true},
+	"older":     {Has: HasOlder, Revision: 1, Serves: true, RunsOlderRevision: true},
 	"rejected":  {Has: HasRejected, Revision: 2, Serves: true},
 	"stuck":     {Has: HasRejected, Revision: 2, Serves: true, GoodHold: objectsHold},
 	"lost":      {},
-	"new":       {Untried: true},
+	"new":       {NeverRanHere: true},
 }
 
 // groupAt returns a group with a site for each text, which has a view for each member.
@@ -39,7 +39,7 @@ func groupAt(rollout model.Rollout, sites ...string) Group {
 		g[m] = Situation{Key: key, Policy: NewPolicy(&d, Update{Revision: 5, Good: 3}, Defaults{Deadline: time.Hour})}
 		for i, text := range sites {
 			c := views[strings.Fields(text)[m]]
-			if c.Name = siteNames[i]; c.Untried {
+			if c.Name = siteNames[i]; c.NeverRanHere {
 				g[m].History = History{{Revision: 3, Withdrawn: true}}
 				g[m].Good = &g[m].History[0]
 			}
@@ -80,8 +80,8 @@ func TestTheMembersOfASiteAreMerged(t *testing.T) {
 
 func TestEachMemberGetsItsShare(t *testing.T) {
 	t.Parallel()
-	changes := map[Change]string{0: "-", Release: "release", Repair: "repair", Return: "return", CatchUp: "catch-up"}
-	dues := map[Due]string{DueUpdate: ":update", DueGood: ":good"}
+	changes := map[Change]string{0: "-", Release: "release", Repair: "repair", ReturnToGood: "return", CatchUp: "catch-up"}
+	dues := map[DueRevision]string{DueUpdate: ":update", DueGood: ":good"}
 	// An approval that is missing holds only releases.
 	for _, c := range []struct {
 		views      string
@@ -139,8 +139,8 @@ func TestASiteIsUnavailableIfItsChangedMemberIs(t *testing.T) {
 	t.Parallel()
 	g := groupAt(model.Rollout{Wave: share("1"), OnFailure: model.OnFailureContinue}, "failing same", "good same")
 	g[0].Previous = &model.RolloutStatus{Revision: 5, Phase: model.RolloutProgressing, Reason: model.RolloutFailing}
-	step := g.Decide(Clock{Now: before, Stalled: time.Hour})[0].Steps[1]
-	if got, want := step.Wait.Cause, model.CauseUnavailable; got != want {
+	step := g.Decide(Clock{Now: before, StalledFor: time.Hour})[0].Steps[1]
+	if got, want := step.UpdateHold.Cause, model.CauseUnavailable; got != want {
 		t.Errorf("got %+v, want the hold %s", step, want)
 	}
 }
@@ -148,18 +148,18 @@ func TestASiteIsUnavailableIfItsChangedMemberIs(t *testing.T) {
 // mergeSite merges by hand, so a new field needs a rule there, or a reason here.
 func TestEachFieldOfASiteHasARule(t *testing.T) {
 	t.Parallel()
-	onlyOfAMember := strings.Fields("Misnumbered WayBack Former MayHoldObjects Serving ServingCheck Backup.Before Backup.Slow Backup.Failures")
+	onlyOfAMember := strings.Fields("HasRejectedNumber RevertTarget FormerContent MayHoldObjects ServingUnit ServingCheck Backup.BeforeRevision Backup.Slow Backup.Failures")
 	source, err := os.ReadFile("merge.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for prefix, of := range map[string]any{"": Cluster{}, "Backup.": Backup{}, "Turn.": Turn{}} {
+	for prefix, of := range map[string]any{"": Cluster{}, "Backup.": Backup{}, "Preparation.": Preparation{}} {
 		for _, field := range reflect.VisibleFields(reflect.TypeOf(of)) {
 			name := prefix + field.Name
-			if !field.IsExported() || field.Anonymous || name == "Backup" || name == "Turn" {
+			if !field.IsExported() || field.Anonymous || name == "Backup" || name == "Preparation" {
 				continue
 			}
-			target := regexp.QuoteMeta(strings.Replace("c."+name, "c.Turn.", "t.", 1))
+			target := regexp.QuoteMeta(strings.Replace("c."+name, "c.Preparation.", "t.", 1))
 			isSet := regexp.MustCompile(target + `(, [\w.]+)* = |&` + target + `,|c := Cluster{.*\b` + name + ":").Match(source)
 			if isSet == slices.Contains(onlyOfAMember, name) {
 				t.Errorf("merge.go sets %s: %t, but the list of this test says otherwise", name, isSet)
@@ -173,7 +173,7 @@ func TestALateDownload(t *testing.T) {
 	t.Parallel()
 	for unusable, want := range map[bool]model.RolloutPhase{false: model.RolloutProgressing, true: model.RolloutFailed} {
 		g := groupAt(model.Rollout{Wave: share("1")}, "good good", "good good")
-		g[1].Clusters[0].Turn = Turn{Begun: true, For: time.Hour, Update: Download{Lacks: true, Progress: "no", Unusable: unusable}}
+		g[1].Clusters[0].Preparation = Preparation{Begun: true, Elapsed: time.Hour, Update: ModuleDownload{Incomplete: true, Progress: "no", Unusable: unusable}}
 		got := g.Decide(Clock{Now: before})[0]
 		if got.Status.Phase != want || got.Steps[0].Begins != 0 || (got.Steps[1].Begins == 0) != unusable {
 			t.Errorf("unusable %t: got %+v", unusable, got)

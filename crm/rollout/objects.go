@@ -6,40 +6,43 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file has the gates for the objects of a cluster: a restore that runs, and the backup before a change.
+// This file has the gates that protect a cluster's objects. They make a change wait for a running restore, and for the
+// backup before the change.
 
-// Restoring says which changes of a cluster wait for a restore of its objects.
-type Restoring uint8
+// RestoreStage says which changes of a cluster must wait for a restore of its objects. It is 0 if no restore runs.
+type RestoreStage uint8
 
 const (
-	// HoldsReleases means releases and catch-ups. A return cancels the restore.
-	HoldsReleases Restoring = iota + 1
-	// HoldsReturns means returns too. During the switch, a new unit could start on one claim while the old unit
-	// serves from the other.
-	HoldsReturns
+	// RestoreBlocksReleases means that releases and catch-ups wait. A rollback to the good revision cancels the restore
+	// instead.
+	RestoreBlocksReleases RestoreStage = iota + 1
+	// RestoreBlocksRollbacks means that a rollback to the good revision waits too. While the restore switches claims, a
+	// new unit could start on one claim while the old unit serves from the other.
+	RestoreBlocksRollbacks
 )
 
 // Backup is the state of a cluster's backup before a change.
 type Backup struct {
-	// Begun means that an attempt runs, or has ended and is still wanted.
+	// Begun means that an attempt is running, or that it has ended and its result is still needed.
 	Begun bool
-	// Before is the revision for which the backup was just made, or 0.
-	Before uint64
-	// Slow means that an attempt took so long that it serves only as the base of another one.
+	// BeforeRevision is the upcoming revision for which the backup was just made, or 0.
+	BeforeRevision uint64
+	// Slow means that an attempt took so long that it is out of date, and serves only as the base for another attempt.
 	Slow bool
 	// Failures counts the attempts that have failed in a row, and Failure is why the last one did.
 	Failures int
 	Failure  string
 }
 
-// hopelessBackups is how many attempts take longer than the restart of a data grid.
-const hopelessBackups = 5
+// maxBackupFailures is the number of failed backups after which a cluster that does not serve changes without a backup.
+// So many attempts take longer than the restart of a data grid.
+const maxBackupFailures = 5
 
 var backupHold = Hold{model.CauseBackup, "its objects are being backed up first", UntilFactsChange}
 
-// restoring holds the changes of a cluster whose objects are being restored.
+// restoring blocks the changes of a cluster whose objects are being restored.
 func restoring(_ *round, c *Cluster, change Change) Hold {
-	if c.Restoring == 0 || change == Repair || change == Return && c.Restoring != HoldsReturns {
+	if c.Restoring == 0 || change == Repair || change == ReturnToGood && c.Restoring != RestoreBlocksRollbacks {
 		return Hold{}
 	}
 	return Hold{model.CauseRestore, "its objects are being restored", UntilFactsChange}
@@ -60,11 +63,11 @@ func (p *Policy) needsBackup(c *Cluster, change Change) bool {
 
 // lacksBackup reports whether a backup that a change waits for has yet to succeed.
 func (p *Policy) lacksBackup(c *Cluster, change Change) bool {
-	return p.anyBackup(c, change, func(b Backup) bool { return b.Before != p.coming(change) })
+	return p.anyBackup(c, change, func(b Backup) bool { return b.BeforeRevision != p.coming(change) })
 }
 
-// anyBackup reports whether a condition holds for some backup that a change waits for. At the site of a group, each
-// member has its own.
+// anyBackup reports whether a predicate is true for some backup that a change waits for. In a group, each member at the
+// site has its own backup.
 func (p *Policy) anyBackup(c *Cluster, change Change, is func(Backup) bool) bool {
 	if c.parts == nil {
 		return p.backsUp(c, change) && is(c.Backup)
@@ -72,46 +75,47 @@ func (p *Policy) anyBackup(c *Cluster, change Change, is func(Backup) bool) bool
 	return slices.ContainsFunc(c.parts, func(member part) bool { return p.backsUpPart(member, change) && is(member.Backup) })
 }
 
-// backsUpPart is backsUp for a member. It is backed up even if a release leaves it unchanged, because the other members
-// may spoil its objects.
+// backsUpPart reports whether one member of a group is backed up before a change. A member is backed up even if the
+// release leaves it unchanged, because the other members may corrupt its objects.
 func (p *Policy) backsUpPart(member part, change Change) bool {
-	staysInReturn := change == Return && member.hasGood
+	staysInReturn := change == ReturnToGood && member.hasGood
 	return member.of.Policy.BacksUpFirst && member.Has != HasNone && !staysInReturn && p.backsUp(member.Cluster, change)
 }
 
-// backsUp reports whether one deployment is backed up before a change. A unit that is down is not, or no fix could reach
-// it. Nor is a cluster that has had the revision, because that may have spoilt its objects already.
+// backsUp reports whether one deployment is backed up before a change. A unit that is down is not backed up, because
+// otherwise no fix could reach it. A cluster that has already had the revision is not backed up either, because the
+// revision may have corrupted its objects already.
 func (p *Policy) backsUp(c *Cluster, change Change) bool {
-	isDown := !c.Serves && (c.Down || c.Backup.Failures >= hopelessBackups)
+	isDown := !c.Serves && (c.Down || c.Backup.Failures >= maxBackupFailures)
 	isUrgent := p.LiftsWindows && p.coming(change) == p.Revision
 	switch {
 	case !p.BacksUpFirst, isUrgent, isDown:
 		return false
-	case change == Return: // it gets one attempt, because a rejected revision must not stay
+	case change == ReturnToGood: // it gets one attempt, because a rejected revision must not stay
 		return c.online() && c.Revision < p.GoodOrigin && c.Backup.Failures == 0
 	}
 	return c.isUpdatedBy(change) && c.Revision < p.coming(change)
 }
 
-func isUnsaved(c *Cluster) bool { return c.unsaved }
+func hasFailedBackup(c *Cluster) bool { return c.backupHasFailed }
 
-// backupFailed holds a cluster until another attempt succeeds. It comes before the waves, so that the cluster takes
-// no place in one.
+// backupFailed blocks a cluster whose backup has failed, until another attempt succeeds. This gate comes before the
+// gate for waves, so that the cluster does not use up a place in a wave.
 func backupFailed(r *round, c *Cluster, change Change) Hold {
-	if !c.unsaved || !r.needsBackup(c, change) {
+	if !c.backupHasFailed || !r.needsBackup(c, change) {
 		return Hold{}
 	}
 	return Hold{model.CauseBackupFailed, "its backup before the change failed, and will be repeated: " + c.Backup.Failure, UntilFactsChange}
 }
 
-// askForBackups notes in a step that its change wants its backups now. If that of one member has failed or is slow, the
-// others wait for it, because they would be old by then.
+// askForBackups records in a step that the backups for its change are to be made now. If the backup of one member has
+// failed or is slow, the other members' backups are postponed, because they would be out of date when it ends.
 func (p *Policy) askForBackups(c *Cluster, step *Step, change Change) {
 	if !p.needsBackup(c, change) {
 		return
 	}
-	step.BacksUp = p.coming(change)
-	someLag := p.anyBackup(c, change, func(b Backup) bool { return b.Failure != "" || b.Slow && b.Before == 0 })
+	step.BackupBeforeRevision = p.coming(change)
+	someLag := p.anyBackup(c, change, func(b Backup) bool { return b.Failure != "" || b.Slow && b.BeforeRevision == 0 })
 	for i, member := range c.parts {
 		c.parts[i].backsUp = p.backsUpPart(member, change) && (!someLag || member.Backup.Failure != "" || member.Backup.Slow)
 	}

@@ -6,33 +6,34 @@ import "time"
 type pace struct {
 	// allAtOnce means that releases need no waves.
 	allAtOnce bool
-	// size is that of a wave. begun counts the changes that this decision has admitted so far, by kind.
+	// size is the size of a wave. begun counts the changes that this decision has started so far, by kind of change.
 	size  int
 	begun [CatchUp + 1]int
-	// isUnprepared means that some cluster of the next wave of that kind is not prepared yet.
+	// isUnprepared says, for each kind of change, whether some cluster of the next wave is not prepared yet.
 	isUnprepared [CatchUp + 1]bool
-	// down counts the clusters without a running unit, and mostDown is the limit.
-	down, mostDown int
-	// left is how long the returns and catch-ups that are under way may still hold up the next ones.
+	// down counts the clusters without a running unit, and maxDown is the limit from max_unavailable.
+	down, maxDown int
+	// left is how much longer the changes to the good revision that are in progress may delay the next such changes.
 	left time.Duration
-	// awaitsCheck means that the check has yet to succeed in some cluster that runs the update.
+	// awaitsCheck means that the check has yet to succeed in some cluster that runs the update (the newest revision).
 	awaitsCheck bool
-	// catchUpFails means that some cluster failsInWindow, and catchUpFailsCheck that some cluster failsGoodCheck.
+	// catchUpFails means that the catch-up of some cluster with a window is failing. catchUpFailsCheck means that some
+	// cluster has caught up and fails the good revision's check.
 	catchUpFails, catchUpFailsCheck bool
 }
 
 func (r *round) findPace() pace {
 	total := len(r.all)
-	p := pace{size: total, mostDown: total + 1, down: r.members.count(r.isDown)}
+	p := pace{size: total, maxDown: total + 1, down: r.members.count(r.isDown)}
 	p.catchUpFails, p.catchUpFailsCheck = r.hasWindows && r.all.any(r.failsInWindow), r.all.any(r.failsGoodCheck)
 	if !r.parallel() {
-		p.size, p.mostDown = r.Wave.Of(total, 1, 1), r.MaxUnavailable.Of(total, 1, 1)
+		p.size, p.maxDown = r.Wave.Of(total, 1, 1), r.MaxUnavailable.Of(total, 1, 1)
 		for _, c := range r.all.where(r.getsGood) {
-			p.left = max(p.left, r.Deadline-c.For)
+			p.left = max(p.left, r.Deadline-c.TimeInPhase)
 		}
 	}
 	hasPassed := func(c *Cluster) bool { return c.hasTried() && (!c.InWave || r.wave.passed) }
-	needsFirst := r.OneFirst && r.Revision > 1 && !r.members.any(hasPassed)
+	needsFirst := r.OneSiteFirst && r.Revision > 1 && !r.members.any(hasPassed)
 	if needsFirst {
 		p.size = 1
 	}
@@ -48,27 +49,27 @@ func (r *round) protectsNothing() bool {
 	return !r.all.any(hasOld) && (r.wave.passed || !r.members.any(inWave))
 }
 
-// isDown reports whether a cluster counts against max_unavailable. It does not if a release could not mend
-// it, because it would then hold up all others for ever.
+// isDown reports whether a cluster counts against max_unavailable. A cluster that the release cannot reach, and so
+// cannot fix, does not count, because it would block all other clusters for ever.
 func (r *round) isDown(c *Cluster) bool {
 	isReached := !c.held() && !c.closed && c.Restoring == 0 && !c.skipped
 	mendable := isReached && (c.Canary || !r.needsApproval)
 	return c.online() && !c.Serves && mendable && !c.excused
 }
 
-func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.mostDown }
+func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.maxDown }
 
-// getsGood reports whether a cluster is on its way to the good revision. A unit that fails is not, so that it
-// keeps no rejected revision in the other clusters.
+// getsGood reports whether a cluster is in the middle of changing to the good revision. A failing unit does not count,
+// so that it does not keep other clusters on a rejected revision.
 func (r *round) getsGood(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && r.Passed
-	starts := c.Link == Online && c.State == Starting && !c.Untried && c.Excuse == ""
-	isChecked := r.checksCatchUp(c) && c.Check.Unreached == "" && !r.failsGoodCheck(c)
+	starts := c.Link == Online && c.State == Starting && !c.NeverRanHere && c.PriorSickness == ""
+	isChecked := r.checksCatchUp(c) && c.Check.UnreachedReason == "" && !r.failsGoodCheck(c)
 	return hasGood && (starts || isChecked) && c.Revision == r.Good
 }
 
-// catchesUpInWaves reports whether a change is a catch-up that takes turns. A cluster that was offline catches
-// up at once, since it may soon be gone again, unless it has a window.
+// catchesUpInWaves reports whether a change is a catch-up that must wait for its wave. A cluster without a window that
+// was offline catches up at once, because it may soon be offline again.
 func (r *round) catchesUpInWaves(c *Cluster, change Change) bool {
 	return change == CatchUp && (!r.wasBehind[c.Name] || c.Window != nil)
 }

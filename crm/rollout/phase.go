@@ -23,14 +23,14 @@ func pausedFor(reason model.RolloutReason, cause model.RolloutCause, message str
 	return verdict{model.RolloutPaused, reason, cause, message}
 }
 
-// verdict is the table of phases: the first row that holds decides.
+// verdict determines the phase of the rollout. The first case that matches decides.
 func (r *round) verdict() verdict {
 	changing := slices.Concat(r.wave.blockers, r.beginning())
 	failing := r.wave.blockers.where((*Cluster).fails)
 	unverified := r.all.where(func(c *Cluster) bool { return c.Unverified && c.online() })
 	forUser := r.firstWait(func(h Hold) bool { return h.Until == UntilUserActs })
-	forFacts := r.firstWait(func(h Hold) bool { return h.IsNotable() && !h.LeavesBehind() })
-	prepares := r.firstWait(func(h Hold) bool { return h.IsNotable() && h.isPreparation() })
+	forFacts := r.firstWait(func(h Hold) bool { return h.IsReportable() && !h.LeavesClusterBehind() })
+	prepares := r.firstWait(func(h Hold) bool { return h.IsReportable() && h.isPreparation() })
 	next := r.firstWait(Hold.isPreparation)
 	tooManyDown := r.firstWait(func(h Hold) bool { return h.Cause == model.CauseUnavailable })
 	isQuiet := len(changing) == 0 && !r.members.any((*Cluster).changing)
@@ -42,8 +42,8 @@ func (r *round) verdict() verdict {
 		return verdict{phase: model.RolloutComplete, reason: model.RolloutFailing, message: text}
 	case !r.open, r.completes:
 		return verdict{phase: model.RolloutComplete, message: behindText(r.behind())}
-	case r.Differs != "":
-		return pausedFor(model.RolloutClustersDiffer, "", r.Differs)
+	case r.MismatchMessage != "":
+		return pausedFor(model.RolloutClustersDiffer, "", r.MismatchMessage)
 	case r.givesUp():
 		return r.givenUp()
 	case r.absence.suspicious:
@@ -62,9 +62,9 @@ func (r *round) verdict() verdict {
 	case len(r.wave.blockers) > 0 && !r.wave.blockers.any((*Cluster).online):
 		return progressing(model.RolloutClustersOffline, waitsForOffline(changing, " in the middle of the wave"))
 	case changing.any((*Cluster).queued):
-		return verdict{model.RolloutProgressing, model.RolloutChanging, model.CauseQueued, queuedText(changing, r.Unknown)}
+		return verdict{model.RolloutProgressing, model.RolloutChanging, model.CauseQueued, queuedText(changing, r.UnknownTargets)}
 	case len(changing) > 0:
-		return progressing(model.RolloutChanging, waitsFor(changing, r.Unknown))
+		return progressing(model.RolloutChanging, waitsFor(changing, r.UnknownTargets))
 	case !r.wave.done:
 		return progressing(model.RolloutSoaking, r.soakText())
 	case prepares.Cause != "":
@@ -79,7 +79,7 @@ func (r *round) verdict() verdict {
 		return r.askForApproval()
 	case forUser.Cause != "":
 		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
-	case r.HeldElsewhere:
+	case r.LosesObjectsElsewhere:
 		return pausedFor(model.RolloutHeld, objectsHold.Cause, objectsHold.Text)
 	case forFacts.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, forFacts.Cause, forFacts.String()}
@@ -87,12 +87,12 @@ func (r *round) verdict() verdict {
 	return r.remainingVerdict()
 }
 
-// remainingVerdict continues the table, for a rollout whose remaining clusters can't change now.
+// remainingVerdict continues the cases of verdict, for a rollout whose remaining clusters cannot change now.
 func (r *round) remainingVerdict() verdict {
 	if v, waits := r.windowVerdict(); waits {
 		return v
 	}
-	switch unsaved := r.firstWait(Hold.IsNotable); {
+	switch unsaved := r.firstWait(Hold.IsReportable); {
 	case unsaved.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, unsaved.Cause, unsaved.String()}
 	case len(r.absence.behind) > 0:
@@ -100,29 +100,29 @@ func (r *round) remainingVerdict() verdict {
 	case r.total() == 0:
 		return progressing(model.RolloutChanging, "waiting for a cluster that matches")
 	}
-	return progressing(model.RolloutChanging, waitsFor(r.members.where((*Cluster).waits), r.Unknown))
+	return progressing(model.RolloutChanging, waitsFor(r.members.where((*Cluster).waits), r.UnknownTargets))
 }
 
 // isAwaitedCanary reports whether a canary answers, and has yet to get the update in its wave or its window.
 func (r *round) isAwaitedCanary(c *Cluster) bool {
-	isLeftOut := c.frozen() || c.awaitsJudge || r.isSetBack(c)
+	isLeftOut := c.frozen() || c.awaitsHealthyPeer || r.isSetBack(c)
 	return c.Canary && c.online() && c.Has != HasUpdate && !isLeftOut
 }
 
-// firstWait returns the first hold of a kind that keeps the update from a member, and all members that have
-// this hold. An offline cluster holds up no complete rollout.
-func (r *round) firstWait(is func(Hold) bool) (first Held) {
+// firstWait returns the first Hold that satisfies a predicate and keeps the update from a cluster, together with all
+// clusters that have the same Hold. It ignores optional sites, and also offline clusters once the rollout is complete.
+func (r *round) firstWait(is func(Hold) bool) (first HeldClusters) {
 	for i, c := range r.all {
-		switch wait := r.steps[i].Wait; {
+		switch wait := r.steps[i].UpdateHold; {
 		case r.optional[c], c.offline() && !r.open:
 		case first.Cause == "" && is(wait), first.Cause != "" && wait == first.Hold:
-			first = Held{wait, append(first.Clusters, c.Name)}
+			first = HeldClusters{wait, append(first.Clusters, c.Name)}
 		}
 	}
 	return first
 }
 
-// givenUp returns the verdict on an update that is given up.
+// givenUp returns the phase and the message for an update (the newest revision) that has failed and is given up.
 func (r *round) givenUp() verdict {
 	v := verdict{model.RolloutRolledBack, r.previous.Reason, r.previous.Cause, r.previous.Message}
 	if !r.wasGivenUp() {
@@ -140,7 +140,8 @@ func (r *round) givenUp() verdict {
 	return verdict{model.RolloutFailed, v.reason, model.CauseRollbackHindered, v.message}
 }
 
-// askForApproval returns the verdict on a rollout whose canaries have done what they can.
+// askForApproval returns the phase and the message for a rollout that needs an approval, once each canary has passed or
+// cannot run the revision.
 func (r *round) askForApproval() verdict {
 	const rest = "; the other clusters wait for an approval"
 	var passed, unchanged, absent fleet
@@ -170,14 +171,14 @@ func (r *round) askForApproval() verdict {
 	return pausedFor(model.RolloutNoCanary, "", "no canary can run the revision: no selected cluster is in "+model.NameList(r.Canaries())+rest)
 }
 
-func (r *round) total() int { return len(r.all) + len(r.Unknown) }
+func (r *round) total() int { return len(r.all) + len(r.UnknownTargets) }
 
 // behind returns the clusters that lack the update because they are skipped or set aside, or are or were offline.
 func (r *round) behind() fleet {
 	if r.open {
-		return r.all.where(func(c *Cluster) bool { return c.aside || c.behind() && !r.optional[c] })
+		return r.all.where(func(c *Cluster) bool { return c.setAside || c.behind() && !r.optional[c] })
 	}
-	return r.all.where(func(c *Cluster) bool { return r.stillBehind(c) && (c.aside || !r.optional[c]) })
+	return r.all.where(func(c *Cluster) bool { return r.stillBehind(c) && (c.setAside || !r.optional[c]) })
 }
 
 // status returns the status to record.
@@ -188,7 +189,7 @@ func (r *round) status() model.RolloutStatus {
 		Generation: r.Generation, Revision: r.Revision, Group: r.Group, Members: listOf(r.Members), Total: uint32(r.total()),
 		Updated: uint32(r.all.count((*Cluster).runsUpdate) - r.behind().count((*Cluster).runsUpdate)),
 		Behind:  listOf(r.behind().names()),
-		Missed:  listOf(r.all.where(hasMissed).names()), BackupFailed: listOf(r.all.where(isUnsaved).names()), Windows: r.windows,
+		Missed:  listOf(r.all.where(hasMissed).names()), BackupFailed: listOf(r.all.where(hasFailedBackup).names()), Windows: r.windows,
 		Unprepared: listOf(r.all.where(isUnprepared).names()), Excused: listOf(r.all.where(isExcused).names()),
 		Unapproved: r.needsApproval, Proven: r.isProven(), Since: r.Now,
 	}
@@ -199,19 +200,19 @@ func (r *round) status() model.RolloutStatus {
 	default:
 		s.Return, s.Lost = r.Rollback, listOf(r.absence.lost)
 	}
-	if r.was(v.phase) && !r.getsOn(s) {
+	if r.was(v.phase) && !r.showsProgress(s) {
 		s.Since = r.previous.Since
 	}
 	return s
 }
 
-// getsOn reports whether a status shows progress, which restarts the deadline.
-func (r *round) getsOn(s model.RolloutStatus) bool {
+// showsProgress reports whether a status shows progress, which restarts the deadline.
+func (r *round) showsProgress(s model.RolloutStatus) bool {
 	moves := r.Progressed || s.Updated > r.previous.Updated || len(r.beginning()) > 0
 	return s.Phase == model.RolloutProgressing && (moves || r.restartsDeadline(s.Reason))
 }
 
-// listOf returns names as a list of model.RolloutStatus.
+// listOf converts names to the form of the lists in model.RolloutStatus: a pointer, which is nil for an empty list.
 func listOf(names []string) *[]string {
 	if len(names) == 0 {
 		return nil

@@ -6,30 +6,32 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Policy is what a rollout is asked to do: the deployment's settings with their defaults, and the update.
+// Policy is what a rollout is asked to do. It holds the deployment's rollout settings with their defaults, and
+// describes the update (the newest revision).
 type Policy struct {
 	model.Rollout
 	Update
 	// Deadline is how long the rollout may go without progress.
 	Deadline time.Duration
-	// RollsBack means that a failure gives the update up.
+	// RollsBack means that the update is rolled back automatically if it fails.
 	RollsBack bool
 	// BacksUpFirst means that a cluster is backed up just before a release or a catch-up changes it.
 	BacksUpFirst bool
-	// Examines means that the check of its running revision is called then too.
-	Examines bool
-	// AllOrNone means that no cluster is excused, because the user wants no partial rollout.
+	// RunsPreCheck means that, just before a cluster changes, the check of the revision that it runs is called, to find
+	// out whether the cluster is already sick.
+	RunsPreCheck bool
+	// AllOrNone means that failures at sick clusters count too, because the user wants no partial rollout.
 	AllOrNone bool
-	// Untried are the keys of the members whose content no site has passed with.
-	Untried []string
-	// OneFirst means that one site must pass before all others change together.
-	OneFirst bool
-	// Differs is a message if the clusters run something else than a restore or an import recorded. No
-	// cluster gets anything then.
-	Differs string
-	// Members are the keys of a group's members. Discord holds all releases while they disagree.
-	Members []string
-	Discord Hold
+	// UntriedMembers are the keys of the group's members whose content has not passed at any site.
+	UntriedMembers []string
+	// OneSiteFirst means that one site must pass before all others change together.
+	OneSiteFirst bool
+	// MismatchMessage is set if the clusters run something else than is recorded, as after a restore or an import. No
+	// cluster is changed then.
+	MismatchMessage string
+	// Members are the keys of a group's members. ConflictHold blocks all releases while their settings conflict.
+	Members      []string
+	ConflictHold Hold
 }
 
 // Update describes the newest revision, and how it relates to the good one.
@@ -37,27 +39,30 @@ type Update struct {
 	// Generation and Revision identify the rollout. Name is the revision's display name.
 	Generation, Revision uint64
 	Name                 string
-	// Passed means that the update is the good revision, with the placement that it has passed in.
+	// Passed means that the update is the good revision, and that its placement has not changed since it passed.
 	Passed bool
-	// Rollback means that the update restores a good revision, and that some clusters may still have to return.
+	// Rollback means that the update restores a good revision, and that some clusters may still have to change back to
+	// it.
 	Rollback bool
 	// Unapproved means that only canaries may get the update.
 	Unapproved bool
-	// LiftsWindows means that only frozen clusters wait for a window to get the update.
+	// LiftsWindows means that an operator lets the update ignore the clusters' windows. Frozen clusters still wait.
 	LiftsWindows bool
 	// Good is the number of the good revision, or 0 if there is none. GoodOrigin is the number under which its
 	// content was released, which is lower after a rollback.
 	Good, GoodOrigin uint64
-	// GoodIsProvisional means that it became good only by being replaced. GoodCheck is the check of a catch-up, or nil.
+	// GoodIsProvisional means that the good revision became good only because a newer one replaced it while it waited
+	// for windows. GoodCheck is the check for clusters that catch up with the good revision, or nil.
 	GoodIsProvisional bool
 	GoodCheck         *model.RolloutCheck
-	Fallback          Fallback
+	// Fallback says what happens if the update is given up.
+	Fallback Fallback
 	// Hindrance explains FallbackHindered.
 	Hindrance string
-	// Unknown lists the targets that have no place.
-	Unknown []string
-	// HeldElsewhere means that the update would lose the objects of a cluster that it no longer selects.
-	HeldElsewhere bool
+	// UnknownTargets lists the deployment's targets that are not registered.
+	UnknownTargets []string
+	// LosesObjectsElsewhere means that the update would lose the objects of a cluster that it no longer selects.
+	LosesObjectsElsewhere bool
 	// Unplanned means that the update has no plan, so clusters can get only the good revision.
 	Unplanned bool
 }
@@ -68,7 +73,7 @@ type Fallback uint8
 const (
 	// FallbackNone means that there is no good revision, so the update's units are removed.
 	FallbackNone Fallback = iota
-	// FallbackSame means that the good revision asks for the same as the update, which is never given up.
+	// FallbackSame means that the good revision asks for the same as the update, so the update is never rolled back.
 	FallbackSame
 	// FallbackRestore means that the good revision is written into the deployment's document.
 	FallbackRestore
@@ -79,7 +84,9 @@ const (
 
 // Defaults are the operator's values for settings that a deployment leaves out.
 type Defaults struct {
-	Deadline          time.Duration
+	Deadline time.Duration
+	// RollbackOnPartial is the default of rollback_on_partial, which rolls an update back unless it runs in all
+	// clusters.
 	RollbackOnPartial bool
 }
 
@@ -95,7 +102,7 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 	}
 	namesNoOrder := p.Strategy == "" && p.Way() == model.RolloutParallel && len(p.Canaries()) == 0
 	isCautious := d.Everywhere() && (p.Check != nil || d.Defaults.Safe)
-	p.OneFirst = isCautious && namesNoOrder && !update.Passed
+	p.OneSiteFirst = isCautious && namesNoOrder && !update.Passed
 	p.Strategy, p.Deadline = p.Way(), p.ProgressDeadline.Or(defaults.Deadline)
 	p.RollsBack = !update.Rollback && (whole || p.OnFailure == model.OnFailureRollback)
 	p.AllOrNone = whole
@@ -106,7 +113,8 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 		}
 	}
 	if update.Rollback {
-		// One broken cluster must not keep the rejected revision in the others.
+		// A rollback has no soak, canary or check, and continues after failures: one broken cluster must not keep the
+		// other clusters on the rejected revision.
 		p.Soak, p.Canary, p.Check, p.OnFailure = nil, nil, nil, model.OnFailureContinue
 	}
 	return p
@@ -118,15 +126,17 @@ func (p *Policy) parallel() bool { return p.Strategy == model.RolloutParallel }
 // continues reports whether the rollout goes on without the clusters in which it fails.
 func (p *Policy) continues() bool { return p.OnFailure == model.OnFailureContinue }
 
-// tests reports whether a wave must do more than run.
+// tests reports whether a wave must pass a soak time or a check, in addition to running.
 func (p *Policy) tests() bool { return p.Check != nil || p.Soak.Value() > 0 }
 
-// Clock is the time of a decision.
+// Clock holds the time inputs of a decision.
 type Clock struct {
-	// Now is the time to record, and that of the windows. Other waits are not measured with it, because wall clocks jump.
+	// Now is the wall-clock time. It is recorded in the status, and decides which windows are open. Other waits are not
+	// measured with it, because wall clocks jump.
 	Now time.Time
-	// Stalled is how long the previous status has been without progress.
-	Stalled time.Duration
-	// Progressed means that a unit has just got on without a change of its phase, as by compiling a module.
+	// StalledFor is how long the rollout has made no progress.
+	StalledFor time.Duration
+	// Progressed means that a unit has just made progress without changing its phase, for example by compiling a
+	// module.
 	Progressed bool
 }

@@ -8,123 +8,134 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A cluster is prepared just before it changes: the modules of all members arrive, and then it gets its backups and its
-// exam. Its wave waits for that until the deadline, and then goes on without it.
+// A cluster is prepared just before it changes. It first downloads the WebAssembly modules of all members. Then it is
+// backed up, and the check of its current revision is called (the pre-check). Its wave waits for the preparation until
+// the progress deadline, and then goes on without the cluster.
 
-// Turn is the preparation of a cluster.
-type Turn struct {
-	// Begun means that the cluster is being prepared, For so long.
-	Begun bool
-	For   time.Duration
-	// Update and Good are the downloads of the two revisions' modules.
-	Update, Good Download
+// Preparation is the state of a cluster's preparation for a change.
+type Preparation struct {
+	// Begun means that the cluster is being prepared. Elapsed is how long ago the preparation began.
+	Begun   bool
+	Elapsed time.Duration
+	// Update is the download of the newest revision's modules, and Good is the download of the good revision's modules.
+	Update, Good ModuleDownload
 
-	// Decide sets the rest. isLate means that the wave no longer waits, and unprepared that the cluster is behind for that.
+	// Decide sets these fields. isLate means that the preparation has missed the deadline, so the wave no longer waits
+	// for it. unprepared means that the rollout has therefore left the cluster behind.
 	isLate, unprepared bool
 }
 
-// Download is the state of a unit's modules at a site. The zero value means that nothing is lacking.
-type Download struct {
-	Lacks bool
-	// Progress is the agent's last word, or "". Unusable means that it has found a module missing or corrupt.
+// ModuleDownload is the state of the download of a unit's modules at a site. The zero value means that the site has all
+// modules.
+type ModuleDownload struct {
+	Incomplete bool
+	// Progress is the agent's last message about the download, or "". Unusable means that the agent has found a module
+	// missing or corrupt.
 	Progress string
 	Unusable bool
 }
 
-var turnHold = Hold{model.CausePreparing, "it is about to change", UntilItsTurn}
+var preparingHold = Hold{model.CausePreparing, "it is about to change", UntilItsTurn}
 
-// isPreparation reports whether all other gates have admitted the change, and the cluster has its place in the wave.
+// isPreparation reports whether the cluster waits only for a preparation. All other gates have then allowed the change,
+// and the cluster has its place in the wave.
 func (h Hold) isPreparation() bool { return h.isLastStep() || h.Cause == model.CauseModules }
 
-// isLastStep reports whether the change is so near that no other one should come first.
-func (h Hold) isLastStep() bool { return h == turnHold || h == backupHold }
+// isLastStep reports whether the cluster is about to change, so that no other change should begin there first.
+func (h Hold) isLastStep() bool { return h == preparingHold || h == backupHold }
 
-// download returns the one that a change waits for. A return and a repair wait for none.
-func (c *Cluster) download(change Change) Download {
+// download returns the module download that a change waits for. ReturnToGood and Repair wait for no download.
+func (c *Cluster) download(change Change) ModuleDownload {
 	switch {
 	case c.offline() || !c.isUpdatedBy(change):
-		return Download{}
+		return ModuleDownload{}
 	case change == Release:
-		return c.Turn.Update
+		return c.Preparation.Update
 	}
-	return c.Turn.Good
+	return c.Preparation.Good
 }
 
-// missingStep returns the hold for the next step of a cluster's own preparation, or the zero Hold.
+// missingStep returns the Hold for the next unfinished step of a cluster's own preparation, or the zero Hold if the
+// cluster is prepared.
 func (p *Policy) missingStep(c *Cluster, change Change) Hold {
 	switch download := c.download(change); {
 	case download.Progress != "":
 		return Hold{model.CauseModules, download.Progress, UntilFactsChange}
-	case download.Lacks:
-		return turnHold
+	case download.Incomplete:
+		return preparingHold
 	case p.lacksBackup(c, change):
 		return backupHold
-	case p.Examines && c.isUpdatedBy(change) && c.lacksExam():
-		return turnHold
+	case p.RunsPreCheck && c.isUpdatedBy(change) && c.lacksPreCheck():
+		return preparingHold
 	}
 	return Hold{}
 }
 
-// isSlow reports whether a cluster is late, and still lacks its modules or a backup.
+// isSlow reports whether a cluster has missed the deadline for its preparation, and still lacks its modules or a
+// backup.
 func (p *Policy) isSlow(c *Cluster, change Change) bool {
-	return c.Turn.isLate && (c.download(change).Lacks || p.lacksBackup(c, change))
+	return c.Preparation.isLate && (c.download(change).Incomplete || p.lacksBackup(c, change))
 }
 
-// readTurns leaves the clusters behind whose backup has failed, or whose preparation is late. A cluster stays late
-// when its window closes, or it would hold up its wave night after night.
-func (r *round) readTurns() {
+// readPreparations marks the clusters as skipped whose backup has failed, or whose preparation has missed the deadline.
+// A cluster stays late when its window closes; otherwise it would delay its wave night after night.
+func (r *round) readPreparations() {
 	for _, c := range r.all {
 		wasLate := r.previous.Revision == r.Revision && slices.Contains(r.previous.UnpreparedClusters(), c.Name)
-		c.Turn.isLate = wasLate && !r.isSetBack(c) || c.Turn.Begun && c.Turn.For >= r.Deadline
-		c.unsaved = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
+		c.Preparation.isLate = wasLate && !r.isSetBack(c) || c.Preparation.Begun && c.Preparation.Elapsed >= r.Deadline
+		c.backupHasFailed = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
 		follows := r.isSlow(c, Release) || r.isSetBack(c)
-		c.Turn.unprepared = c.Has != HasUpdate && !c.unsaved && !c.frozen() && follows
-		c.skipped = c.skipped || c.unsaved || c.Turn.unprepared
+		c.Preparation.unprepared = c.Has != HasUpdate && !c.backupHasFailed && !c.frozen() && follows
+		c.skipped = c.skipped || c.backupHasFailed || c.Preparation.unprepared
 	}
 }
 
-func isUnprepared(c *Cluster) bool { return c.Turn.unprepared }
+func isUnprepared(c *Cluster) bool { return c.Preparation.unprepared }
 
-// unprepared holds a slow cluster until it is prepared. It comes before the waves, so that the cluster takes no place in one.
+// unprepared blocks a slow cluster until it is prepared. This gate comes before the gate for waves, so that the cluster
+// does not use up a place in a wave.
 func unprepared(r *round, c *Cluster, change Change) Hold {
 	if !r.isSlow(c, change) || c.frozen() {
 		return Hold{}
 	}
 	what := "its backup takes longer"
-	if download := c.download(change); download.Lacks {
+	if download := c.download(change); download.Incomplete {
 		what = cmp.Or(download.Progress, "its agent has yet to fetch the modules")
 	}
-	return Hold{model.CauseUnprepared, "it was not prepared within " + Span(r.Deadline) + ", and follows later: " + what, UntilFactsChange}
+	return Hold{model.CauseUnprepared, "it was not prepared within " + FormatDuration(r.Deadline) + ", and follows later: " + what, UntilFactsChange}
 }
 
-// prepared is the last gate. The clusters of a wave wait for each other, or the first one would be a wave by itself.
+// prepared is the last gate. It makes the clusters of a wave wait until all of them are prepared. Otherwise the first
+// prepared cluster would form a wave by itself.
 func prepared(r *round, c *Cluster, change Change) Hold {
 	switch own := r.missingStep(c, change); {
-	case own != Hold{}, c.Turn.isLate, !r.pace.isUnprepared[change], !r.goesInWaves(c, change):
+	case own != Hold{}, c.Preparation.isLate, !r.pace.isUnprepared[change], !r.goesInWaves(c, change):
 		return own
 	case r.needsBackup(c, change):
 		return backupHold
 	case c.Serves:
-		return turnHold
+		return preparingHold
 	}
 	return Hold{}
 }
 
-// goesInWaves reports whether a release or a catch-up begins together with others, or not at all.
+// goesInWaves reports whether a release or a catch-up may begin only together with the rest of its wave.
 func (r *round) goesInWaves(c *Cluster, change Change) bool {
 	return change == Release && !r.pace.allAtOnce || !r.parallel() && r.catchesUpInWaves(c, change)
 }
 
-// prepare notes in a step what its change, which has a hold, wants done now.
+// prepare records in a step which preparations are to run now, for a change that hold still blocks: the module
+// download, the backups and the pre-check.
 func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	repeats := hold.Cause == model.CauseBackupFailed && !c.closed
-	mayChange := !c.closed || change == Return
-	// A late cluster that is ready may reopen the wave. If it lost its backup for that, it would never be ready.
-	awaitsRecheck := c.Turn.isLate && hold.Cause == model.CauseWave && r.wave.soaked && !r.wave.passed
-	keepsItsTurn := c.Turn.Begun && (r.completes || awaitsRecheck)
+	mayChange := !c.closed || change == ReturnToGood
+	// When a late cluster becomes ready, clusters that have passed may be checked again first (see reopensWave). The
+	// late cluster keeps its backup during that wait, or it would never be ready.
+	awaitsRecheck := c.Preparation.isLate && hold.Cause == model.CauseWave && r.wave.soaked && !r.wave.passed
+	keepsItsTurn := c.Preparation.Begun && (r.completes || awaitsRecheck)
 	goesOn := hold.Cause == model.CauseUnprepared && mayChange || keepsItsTurn
 	switch {
-	case step.BacksUp != 0, setBack(r, c, change) != Hold{}:
+	case step.BackupBeforeRevision != 0, setBack(r, c, change) != Hold{}:
 		return
 	case hold.isPreparation():
 		r.pace.begun[change]++ // it keeps its place in the wave
@@ -134,12 +145,12 @@ func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	case !repeats && !goesOn:
 		return
 	}
-	step.Prepares = !repeats
+	step.IsPreparing = !repeats
 	if c.isUpdatedBy(change) && !step.FetchesModules {
-		step.FetchesModules, step.FetchesGood = change == Release, change == CatchUp
+		step.FetchesModules, step.FetchesGoodModules = change == Release, change == CatchUp
 	}
-	if !c.download(change).Lacks {
-		step.Examines = r.Examines && c.isUpdatedBy(change) && !c.Suspect && !repeats
+	if !c.download(change).Incomplete {
+		step.CallsPreCheck = r.RunsPreCheck && c.isUpdatedBy(change) && !c.RevisionSuspected && !repeats
 		r.askForBackups(c, step, change)
 	}
 }

@@ -7,22 +7,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Forecast is the rest of a rollout if nothing fails.
+// Forecast predicts the rest of a rollout, assuming that nothing fails.
 type Forecast struct {
-	// Waves are those that have yet to start.
+	// Waves are the waves that have yet to start.
 	Waves []model.Wave
-	// Held names the clusters that are in no wave, with the gate's reason.
-	Held []Held
+	// Held names the clusters that are in no wave, with the reason why they wait.
+	Held []HeldClusters
 }
 
-// Preview repeats Decide as if each unit ran and passed, and as if a user resumed and approved. Its
-// clock jumps to the next window when nothing else is left.
+// Preview predicts the remaining waves. It repeats Decide as if each unit ran and passed, and as if a user resumed and
+// approved the rollout. When nothing else can happen, its simulated clock jumps to the next window.
 func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Forecast {
-	policy.Paused, policy.BacksUpFirst, policy.Examines, clock.Stalled, clusters = false, false, false, 0, slices.Clone(clusters)
+	policy.Paused, policy.BacksUpFirst, policy.RunsPreCheck, clock.StalledFor, clusters = false, false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
 		clusters[i].Unverified, clusters[i].Unchecked, clusters[i].Restoring, clusters[i].parts = false, false, 0, nil
-		clusters[i].Turn, clusters[i].Silence = Turn{}, 0
-		if clusters[i].falters() {
+		clusters[i].Preparation, clusters[i].SinceLastAnswer = Preparation{}, 0
+		if clusters[i].isUnresponsive() {
 			clusters[i].Link = Online
 		}
 	}
@@ -30,7 +30,8 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}
 	}
 	var forecast Forecast
-	// Another gate may hold a cluster in each of its windows.
+	// Stop after this much simulated time without a change, because another gate may block a cluster in each of its
+	// windows.
 	const patience = 16 * 24 * time.Hour
 	for lastChange := clock.Now; ; {
 		r := assess(policy, previous, clusters, clock)
@@ -58,10 +59,10 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 				forecast.Waves = append(forecast.Waves, model.Wave{Clusters: away.names(), Offline: true})
 			}
 			if frozen := r.all.where(isFrozenByUser); len(frozen) > 0 {
-				forecast.Held = []Held{{frozenHold, frozen.names()}}
+				forecast.Held = []HeldClusters{{frozenHold, frozen.names()}}
 			}
 			if refusing := r.all.where(refuses); len(refusing) > 0 {
-				forecast.Held = append(forecast.Held, Held{refusal(refusing[0]), refusing.names()})
+				forecast.Held = append(forecast.Held, HeldClusters{refusal(refusing[0]), refusing.names()})
 			}
 			forecast.Held = append(forecast.Held, r.held("")...)
 			return forecast
@@ -69,15 +70,16 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 	}
 }
 
-// carryOut lets all changes succeed that are under way or begin, and returns the clusters that begin to get
-// the update.
+// carryOut simulates the success of all changes that are in progress or begin now. It returns the clusters that begin
+// to get the update, and whether any cluster has changed.
 func (r *round) carryOut() (wave model.Wave, changed bool) {
 	for _, i := range r.order {
 		c, step := r.all[i], r.steps[i]
 		isUnderWay := step.Due != DueNeither && (step.Begins != 0 || c.State != Running || c.InWave)
 		goodDiffers := !r.Passed && !c.Unchanged
-		// A soak or a check outlasts the start of a unit, so the clusters that wait for the good revision get it first.
-		getsGood := isUnderWay && step.Due == DueGood || r.tests() && step.GoodWait.Cause == model.CauseWave
+		// A soak or a check takes longer than the start of a unit, so the clusters that wait for the good revision get
+		// it before the next wave.
+		getsGood := isUnderWay && step.Due == DueGood || r.tests() && step.GoodHold.Cause == model.CauseWave
 		switch {
 		case c.offline():
 		case getsGood && goodDiffers:
@@ -99,7 +101,7 @@ func (r *round) carryOut() (wave model.Wave, changed bool) {
 
 func (c *Cluster) succeed(with Content) {
 	c.Has, c.State, c.Check, c.Health = with, Running, Check{}, Health{}
-	c.Serves, c.Untried, c.InWave, c.Older = true, false, false, false
+	c.Serves, c.NeverRanHere, c.InWave, c.RunsOlderRevision = true, false, false, false
 }
 
 // pass makes the update the good revision.

@@ -6,20 +6,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file says whether a rollout is under way, which clusters it is judged by, and when it has passed.
+// This file decides whether a rollout is in progress, which clusters count for its result, and when the update (the
+// newest revision) has passed.
 
-// was reports whether the last decision left this rollout in a phase.
+// was reports whether the last decision left this rollout in the given phase.
 func (r *round) was(phase model.RolloutPhase) bool {
 	return r.previous.Phase == phase && r.previous.Revision == r.Revision && r.previous.Generation == r.Generation
 }
 
-// wasFor is was with a reason.
+// wasFor reports whether the last decision left this rollout in the given phase for the given reason.
 func (r *round) wasFor(phase model.RolloutPhase, reason model.RolloutReason) bool {
 	return r.was(phase) && r.previous.Reason == reason
 }
 
-// wasComplete reports whether the update has been rolled out. A new policy does not change that, and neither does
-// a hold that has left no cluster to change.
+// wasComplete reports whether the update has already been rolled out. A change of the rollout settings does not reopen
+// the rollout. Neither does a wait for verification or for objects, if no cluster is left to change.
 func (r *round) wasComplete() bool {
 	if !r.Passed || r.Rollback || r.previous.Revision != r.Revision {
 		return false
@@ -28,44 +29,45 @@ func (r *round) wasComplete() bool {
 	return r.previous.Phase == model.RolloutComplete || wasHeld && !r.all.any((*Cluster).waits)
 }
 
-// isOpen reports whether the update is being rolled out. A complete rollout opens again if its units change
-// without a new revision, as they do when their places change.
+// isOpen reports whether the update is being rolled out. A complete rollout opens again if its units change without a
+// new revision, as they do after a change of placement.
 func (r *round) isOpen() bool {
 	reopens := func(c *Cluster) bool {
 		changes := c.Has == HasOther && !r.wasBehind[c.Name]
-		return !c.Untried && (changes || c.Unverified && c.online())
+		return !c.NeverRanHere && (changes || c.Unverified && c.online())
 	}
-	isHeld := r.Differs != "" || r.HeldElsewhere
+	isHeld := r.MismatchMessage != "" || r.LosesObjectsElsewhere
 	return !r.Unplanned && (!r.wasComplete() || isHeld || r.all.any(reopens))
 }
 
 // isActive reports whether the rollout goes on by itself.
 func (r *round) isActive() bool {
-	waitsForUser := r.Paused || r.needsResume() || r.Differs != ""
+	waitsForUser := r.Paused || r.needsResume() || r.MismatchMessage != ""
 	return r.open && !r.completes && !waitsForUser && !r.givesUp()
 }
 
-// findMembers sets members and optional.
+// findMembers splits the clusters into those whose results count for the update (r.members) and those whose results do
+// not (r.optional).
 func (r *round) findMembers() {
 	r.members = r.all
-	if !r.all.any(func(c *Cluster) bool { return c.Untried || c.aside }) {
+	if !r.all.any(func(c *Cluster) bool { return c.NeverRanHere || c.setAside }) {
 		return
 	}
 	// The first revision needs all sites that answer, or it would be complete as soon as one runs it.
-	othersProve := r.Good != 0 && r.all.any(func(c *Cluster) bool { return !c.Untried && c.online() })
+	othersProve := r.Good != 0 && r.all.any(func(c *Cluster) bool { return !c.NeverRanHere && c.online() })
 	overdue := r.all.any((*Cluster).runsUpdate) && (r.was(model.RolloutFailed) || r.stalled(model.RolloutChanging) >= r.Deadline)
 	othersMayRun := r.all.any(mayRun)
 	r.optional = map[*Cluster]bool{}
 	for _, c := range r.all {
 		dispensable := !r.open || othersProve || overdue
 		isNew := r.mayBeOptional(c) && (dispensable || othersMayRun && !mayRun(c))
-		r.optional[c] = isNew || c.aside && r.open
+		r.optional[c] = isNew || c.setAside && r.open
 	}
 	r.members = r.all.where(func(c *Cluster) bool { return !r.optional[c] })
 }
 
 // mayBeOptional reports whether a site has nothing to protect, so that its failure says little about the update.
-func (r *round) mayBeOptional(c *Cluster) bool { return c.Untried && !r.isCanary(c) }
+func (r *round) mayBeOptional(c *Cluster) bool { return c.NeverRanHere && !r.isCanary(c) }
 
 // mayRun reports whether nothing is known to keep a cluster from running the update.
 func mayRun(c *Cluster) bool {
@@ -83,15 +85,15 @@ func (r *round) findsApprovalNeeded() bool {
 	return r.Unapproved && (before || r.all.any(func(c *Cluster) bool { return !c.Canary && c.Has != HasUpdate }))
 }
 
-// mayPass reports whether nothing but its clusters' progress keeps the update from passing.
+// mayPass reports whether the update needs nothing but progress in its clusters to pass.
 func (r *round) mayPass() bool {
 	switch {
-	case r.needsResume(), r.wasGivenUp(), r.Differs != "", r.needsApproval:
+	case r.needsResume(), r.wasGivenUp(), r.MismatchMessage != "", r.needsApproval:
 		return false
-	case r.HeldElsewhere, !r.Passed && r.members.any((*Cluster).held):
+	case r.LosesObjectsElsewhere, !r.Passed && r.members.any((*Cluster).held):
 		return false
 	}
-	return len(r.Unknown) == 0
+	return len(r.UnknownTargets) == 0
 }
 
 // hasPassed reports whether the update has all that it needs to be complete.
@@ -115,13 +117,14 @@ func (r *round) ranNowhere() bool {
 // absence describes the offline clusters of an open rollout.
 type absence struct {
 	// behind are the skipped and the offline clusters that have not passed with the update. excused means that the
-	// rollout need not wait for them.
+	// rollout need not wait for them, because max_offline allows that many or because it is a rollback.
 	behind  fleet
 	excused bool
-	// mayLose is the same without the unprepared ones, which must not make a rollout fail.
+	// mayLose is like excused, but does not count the clusters whose preparation is late, because they must not make a
+	// rollout fail.
 	mayLose bool
-	// lost lists the clusters that the rollout has left behind in the middle of their wave, even if
-	// they are back. suspicious means that it has just grown beyond one, so the update may be the cause.
+	// lost lists the clusters that went offline in the middle of their wave, even if they are back. suspicious means
+	// that this list has just grown and has more than one entry, so the update may be the cause.
 	lost       []string
 	suspicious bool
 }

@@ -10,73 +10,84 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Subject is a deployment with all that its rollout depends on.
-type Subject struct {
+// DeploymentInput is the input of Read: a deployment with everything that its rollout depends on.
+type DeploymentInput struct {
 	Deployment *model.Deployment
 	// Package may be nil. Its classes complete the revisions that were stored without their class.
 	Package *model.Package
 	History History
-	// Plan is the update's plan after plan.Keep, or nil if it has none. Places are the places that will be recorded.
+	// Plan is the plan of the update (the newest revision), as plan.MatchRecorded has completed it, or nil if there is no plan.
+	// Places is the placement that will be recorded.
 	Plan   *plan.Plan
 	Places []model.PlacedCluster
-	// PlanGood returns a revision's plan for the same places, after plan.Keep.
+	// PlanGood plans an earlier revision for the same placement, and completes the result with plan.MatchRecorded.
 	PlanGood func(good model.Revision) (plan.Plan, error)
-	// Units are the records, sorted by cluster. Stored are those before the latest results were applied.
-	Units, Stored []model.UnitStatus
-	Site          func(cluster string) Site
-	Defaults      Defaults
-	Now           time.Time
-	// Cluster is as in AtTodaysSites. Only Restored needs it, so it may be nil.
+	// Units are the unit records, sorted by cluster. StoredUnits are the same records before the latest results from
+	// the clusters were applied.
+	Units, StoredUnits []model.UnitStatus
+	// Site returns the description of a cluster.
+	Site     func(cluster string) Site
+	Defaults Defaults
+	Now      time.Time
+	// Cluster returns a cluster by name, or the zero value if the name is unknown. It is needed only to compute
+	// Situation.RollbackDocument, so it may be nil.
 	Cluster func(name string) model.Cluster
 }
 
-// Site describes a cluster, whatever it runs.
+// Site holds the facts about a cluster that do not depend on any deployment.
 type Site struct {
-	// Eviction says why a site is Offline although its agent answers, or is "".
-	Eviction string
-	Link     Link
-	// Silence is how long ago a site that is Online has last answered. It is 0 for a cluster without an agent.
-	Silence time.Duration
-	// Lost means that the cluster is offline, or has only just returned.
-	Lost         bool
+	// PodEvictionMessage says why the site's pods were evicted, or is "". Such a site counts as Offline although its
+	// agent answers.
+	PodEvictionMessage string
+	// Link is the state of the connection to the cluster.
+	Link Link
+	// SinceLastAnswer is how long ago a site that is Online last answered. It is 0 for a cluster without an agent.
+	SinceLastAnswer time.Duration
+	// InOutage means that the cluster is offline, or has only just come back.
+	InOutage     bool
 	Environments []string
 	Window       *model.Window
 }
 
-// Situation is the input of Decide and Preview, with the revisions and plans that it was read from.
+// Situation is the input of Decide and Preview for one deployment, together with the revisions and plans that it was
+// computed from.
 type Situation struct {
-	// Key is the deployment's, and Previous is its recorded status, or nil.
+	// Key is the deployment's key. Previous is its recorded rollout status, or nil.
 	Key      string
 	Previous *model.RolloutStatus
 	Policy   Policy
 	Clusters []Cluster
-	// History holds the revisions before this decision. A member of a group has an entry for each of the group's.
+	// History holds the revisions from before this decision. For a member of a group, it has an entry for each revision
+	// of the group.
 	History History
-	// Withdrawn means that the deployment's group asks for a revision without it. It has no Clusters then.
+	// Withdrawn means that the group's newest revision does not include this deployment. Clusters is then empty.
 	Withdrawn bool
-	// KeptOut is that of the update's plan.
-	KeptOut []string
-	// Update is the newest revision. If its number is not the deployment's yet, it is still to be stored.
+	// ExcludedSites are the sites that match placement.everywhere, but take no new unit. They come from the update's
+	// plan.
+	ExcludedSites []string
+	// Update is the newest revision. If its number is higher than the deployment's Revision, it has yet to be stored.
 	Update model.Revision
-	// Amended are the earlier revisions whose standing the update changes. They are still to be stored.
+	// Amended are the earlier revisions that the update rejects, or whose good status it removes. They have yet to be
+	// stored.
 	Amended []model.Revision
-	// Good is the good revision, or nil. GoodPlan is its plan, or nil if it has none on these places. It is
-	// the Subject's Plan if the update is the good revision.
+	// Good is the good revision, or nil. GoodPlan is its plan, or nil if it cannot be planned for the current
+	// placement. If the update is the good revision, GoodPlan is DeploymentInput.Plan.
 	Good     *model.Revision
 	GoodPlan *plan.Plan
-	// Restored is the document that a rollback stores. It is set with FallbackRestore.
-	Restored *model.Deployment
+	// RollbackDocument is the deployment document that a rollback would store. It is set with FallbackRestore.
+	RollbackDocument *model.Deployment
 }
 
-// Read is ReadGroup for a deployment that is in no group.
-func Read(s Subject) Situation { return ReadGroup([]Subject{s})[0] }
+// Read computes the Situation of a deployment that is in no group. See ReadGroup.
+func Read(s DeploymentInput) Situation { return ReadGroup([]DeploymentInput{s})[0] }
 
-// ReadGroup finds the two revisions of a group, and what each selected cluster has of them. It takes all members, or one
-// deployment that is in no group. While some member has no plan, the plans of the others don't count.
-func ReadGroup(members []Subject) Group {
+// ReadGroup finds the update and the good revision of a group, and determines which of them each selected cluster has.
+// It takes all members, or one deployment that is in no group. While some member has no plan, the plans of the other
+// members are ignored.
+func ReadGroup(members []DeploymentInput) Group {
 	all := subjects(slices.Clone(members))
 	all.align()
-	isPlanned := !all.any(func(s *Subject) bool { return s.Plan == nil && !s.Deployment.IsWithdrawn() })
+	isPlanned := !all.any(func(s *DeploymentInput) bool { return s.Plan == nil && !s.Deployment.IsWithdrawn() })
 	updates, asksReturn := make([]model.Revision, len(all)), false
 	if isPlanned {
 		updates, asksReturn = all.updates()
@@ -88,15 +99,15 @@ func ReadGroup(members []Subject) Group {
 		}
 		found[i] = s.read(updates[i], asksReturn, all)
 	}
-	all.findWaysBack(found)
+	all.findRevertTargets(found)
 	if all[0].Deployment.Group() != "" {
-		all.agree(found)
+		all.shareGroupState(found)
 	}
 	return found
 }
 
 // read returns the situation of one member. newest is its update, or zero if the group has no plan.
-func (s *Subject) read(newest model.Revision, asksReturn bool, all subjects) Situation {
+func (s *DeploymentInput) read(newest model.Revision, asksReturn bool, all subjects) Situation {
 	d := s.Deployment
 	found := Situation{Key: d.Key, Previous: d.RolloutStatus, History: s.History, Withdrawn: d.IsWithdrawn(), Update: newest}
 	update := Update{Generation: d.Generation, Revision: cmp.Or(newest.Revision, d.Revision), Unplanned: newest.Revision == 0, Rollback: asksReturn}
@@ -113,18 +124,19 @@ func (s *Subject) read(newest model.Revision, asksReturn bool, all subjects) Sit
 	}
 	if s.Plan != nil {
 		s.describe(&update, &found)
-		found.KeptOut = s.Plan.KeptOut
+		found.ExcludedSites = s.Plan.ExcludedSites
 	}
 	found.Policy = NewPolicy(d, update, s.Defaults)
 	if s.Plan != nil && s.History.IsUntried(&found.Update, s.Units) {
-		found.Policy.Untried = []string{d.Key}
+		found.Policy.UntriedMembers = []string{d.Key}
 	}
 	found.Clusters = s.clusters(&found, noGood)
 	return found
 }
 
-// CheckOf returns the check for the units of a revision, or nil. The document's method may be newer than the class of
-// that revision. But a user who removes the check ends all calls.
+// CheckOf returns the check for the units of a revision, or nil. It uses the revision's own check, because the method
+// in the current document may not exist in that revision's class. If the user has removed the check from the document,
+// no revision is checked.
 func CheckOf(r *model.Revision, d *model.Deployment) *model.RolloutCheck {
 	check := r.Deployment.Check()
 	if d.Check() == nil || check == nil || !slices.Contains(r.Bindings, check.Method) {
@@ -134,7 +146,7 @@ func CheckOf(r *model.Revision, d *model.Deployment) *model.RolloutCheck {
 }
 
 // findGood sets Good and GoodPlan. If the good revision has no plan, it returns why.
-func (s *Subject) findGood(found *Situation) (noPlan Hold) {
+func (s *DeploymentInput) findGood(found *Situation) (noPlan Hold) {
 	if found.Good = s.History.Good(); found.Good == nil || found.Good.Withdrawn || found.Withdrawn {
 		return Hold{}
 	}
@@ -156,14 +168,15 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 	return Hold{}
 }
 
-// describe completes the description of an update that has a plan.
-func (s *Subject) describe(update *Update, found *Situation) {
+// describe fills in the remaining fields of an update that has a plan.
+func (s *DeploymentInput) describe(update *Update, found *Situation) {
 	d, good, status := s.Deployment, found.Good, s.Deployment.RolloutStatus
-	update.Unknown, update.HeldElsewhere = s.Plan.Missing(), s.Plan.HoldsElsewhere()
+	update.UnknownTargets, update.LosesObjectsElsewhere = s.Plan.MissingTargets(), s.Plan.WaitsForDeselectedCluster()
 	update.LiftsWindows = found.Update.LiftsWindows
 	isGood := update.Good == update.Revision
-	// The unit of a site depends on no other site, so another selector has nothing to prove.
-	update.Passed = isGood && (d.Everywhere() || good.Generation == d.Generation || sameSpec(good.Deployment, Document(*d, s.Plan)))
+	// With placement.everywhere, the unit of a site depends on no other site, so a revision need not pass again when
+	// the selector changes.
+	update.Passed = isGood && (d.Everywhere() || good.Generation == d.Generation || sameSpec(good.Deployment, DocumentForRevision(*d, s.Plan)))
 	update.Rollback = update.Rollback && update.Passed && !hasReturned(status, update.Revision)
 	// The first revision needs no approval, because it replaces nothing.
 	hasCanaries := len(d.Rollout.Canaries()) > 0 && update.Revision > 1
@@ -179,7 +192,8 @@ func (s *Subject) describe(update *Update, found *Situation) {
 	}
 }
 
-// hasReturned reports whether the rollback that made a revision has been complete. A restore does not reopen it.
+// hasReturned reports whether the rollback that created a revision has completed. A restore of the control plane does
+// not reopen that rollback.
 func hasReturned(status *model.RolloutStatus, revision uint64) bool {
 	if status == nil || status.Revision != revision || status.Return {
 		return false
@@ -187,10 +201,10 @@ func hasReturned(status *model.RolloutStatus, revision uint64) bool {
 	return status.Phase == model.RolloutComplete || status.Cause == model.CauseUnverified
 }
 
-// findFallback finds out what a rollback would do. It writes no document that would mix the good revision's
+// findFallback determines what a rollback would do. It produces no document that would combine the good revision's
 // functions with another class.
-func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
-	now, good := Document(*s.Deployment, s.Plan), found.Good
+func (s *DeploymentInput) findFallback(update *Update, found *Situation, isGood bool) {
+	now, good := DocumentForRevision(*s.Deployment, s.Plan), found.Good
 	sameClass := isGood || good.Runs(s.Plan.ClassSpec)
 	if sameClass && sameSpec(good.Deployment, now) {
 		update.Fallback = FallbackSame
@@ -201,7 +215,7 @@ func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
 		return
 	}
 	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil {
-		good = new(s.History.AtTodaysSites(*good, &now, s.Cluster))
+		good = new(s.History.WithCurrentSites(*good, &now, s.Cluster))
 	}
-	update.Fallback, found.Restored = FallbackRestore, new(s.History.Restore(*good, &now))
+	update.Fallback, found.RollbackDocument = FallbackRestore, new(s.History.Restore(*good, &now))
 }

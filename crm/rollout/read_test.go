@@ -97,10 +97,10 @@ func TestClustersAreClassifiedByContent(t *testing.T) {
 			return plan.Plan{Template: "u", Units: []model.DeploymentUnit{{ID: id, TargetCluster: "a"}}}
 		}
 		d := model.Deployment{DeploymentObserved: model.DeploymentObserved{Revision: 6, RolloutStatus: &model.RolloutStatus{Behind: &[]string{"a"}}}}
-		got := Read(Subject{
+		got := Read(DeploymentInput{
 			Deployment: &d, History: historyOf("w+ x+ y x+>2 z u"),
 			Plan: new(planOf("update")), PlanGood: func(model.Revision) (plan.Plan, error) { return planOf("good"), nil },
-			Units: c.units, Stored: c.units, Site: func(string) Site { return Site{} },
+			Units: c.units, StoredUnits: c.units, Site: func(string) Site { return Site{} },
 		}).Clusters[0]
 		if got.Has != c.has || got.State != c.state || got.Serves != c.serves {
 			t.Errorf("%s: got content %d, state %d, serves %t; want %d, %d, %t", name, got.Has, got.State, got.Serves, c.has, c.state, c.serves)

@@ -9,8 +9,9 @@ import (
 
 // This file compares the documents and the units of a deployment with its revisions.
 
-// contentOf classifies a unit that neither plan has. Numbers can't tell more, because a unit keeps its number
-// through the revisions that leave it unchanged.
+// contentOf classifies a unit that matches neither the newest revision's plan nor the good revision's plan. The
+// revision number cannot tell more than rejected or older, because a unit keeps its number through the revisions that
+// leave it unchanged.
 func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Content {
 	switch own := h.Find(record.Revision); {
 	case good == nil, record.Revision == 0, record.Content() == plan.UnknownContent:
@@ -23,20 +24,21 @@ func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Conte
 	return HasOlder
 }
 
-// updates returns the revision that each member's plan belongs to: the newest one, or a new one without its author and
-// time. asksReturn means that the documents are a rollback to a good revision.
+// updates returns the revision that each member's plan belongs to. That is the newest stored revision, or a new one
+// whose author and time are not set yet. asksReturn means that the documents are a rollback to a good revision.
 func (all subjects) updates() (updates []model.Revision, asksReturn bool) {
 	number, pin := all.newest(), all[0].Deployment.PinnedTo()
-	isNew := !all.areAligned() || all.any((*Subject).differs)
-	asksReturn = !all.any(func(s *Subject) bool { return s.Deployment.PinnedTo() != pin || !s.asksReturn(isNew) })
+	isNew := !all.areAligned() || all.any((*DeploymentInput).differs)
+	asksReturn = !all.any(func(s *DeploymentInput) bool { return s.Deployment.PinnedTo() != pin || !s.asksReturn(isNew) })
 	if newest := all[0].History.Find(number); asksReturn && !isNew && pin != number && pin != newest.ReturnTarget() {
-		// A file was reverted before the undo. That has rejected nothing, so the undo needs a revision of its own.
-		isNew = all.any((*Subject).isUnread)
+		// The user applied the old content again before running undo. Applying it rejected no revision, so the undo
+		// needs a revision of its own.
+		isNew = all.any((*DeploymentInput).isUnread)
 	}
 	if !isNew {
 		return all.revisionsAt(number), asksReturn
 	}
-	overrides := all.any(func(s *Subject) bool { return s.Deployment.IsOverridden() })
+	overrides := all.any(func(s *DeploymentInput) bool { return s.Deployment.IsOverridden() })
 	for i := range all {
 		update := all[i].newRevision(number + 1)
 		if overrides {
@@ -46,12 +48,12 @@ func (all subjects) updates() (updates []model.Revision, asksReturn bool) {
 		}
 		updates = append(updates, update)
 	}
-	all.mark(updates)
+	all.assignGroupRevision(updates)
 	return updates, asksReturn
 }
 
 // differs reports whether the deployment asks for other content than its newest revision has.
-func (s *Subject) differs() bool {
+func (s *DeploymentInput) differs() bool {
 	d, newest := s.Deployment, s.History.Find(s.Deployment.Revision)
 	if newest == nil || d.IsOverridden() || newest.Withdrawn != d.IsWithdrawn() {
 		return true
@@ -60,24 +62,25 @@ func (s *Subject) differs() bool {
 }
 
 // isUnread reports whether no decision has been recorded for the deployment's generation.
-func (s *Subject) isUnread() bool {
+func (s *DeploymentInput) isUnread() bool {
 	return s.Deployment.RolloutStatus == nil || s.Deployment.RolloutStatus.Generation != s.Deployment.Generation
 }
 
-func (s *Subject) newRevision(number uint64) model.Revision {
+func (s *DeploymentInput) newRevision(number uint64) model.Revision {
 	d, p := s.Deployment, s.Plan
 	if d.IsWithdrawn() {
 		return withdrawnRevision(d, number)
 	}
 	return model.Revision{
 		Revision: number, DeploymentKey: d.Key, Generation: d.Generation,
-		Template: p.Template, Deployment: Document(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec, VolumeByDefault: p.Defaults.Volume,
+		Template: p.Template, Deployment: DocumentForRevision(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec, VolumeByDefault: p.Defaults.Volume,
 	}
 }
 
 // asksReturn reports whether a document is a rollback to a good revision. isNew means that the newest revision has
-// other content. The mark return_to alone proves nothing: it stays if a user edits the document, or the package changes.
-func (s *Subject) asksReturn(isNew bool) bool {
+// other content than the document. The field return_to alone proves nothing, because it stays set when a user edits the
+// document or the package changes.
+func (s *DeploymentInput) asksReturn(isNew bool) bool {
 	d, p, h := s.Deployment, s.Plan, s.History
 	target, pinned := h.Find(d.PinnedTo()), len(d.Functions) > 0 || d.PinnedClass() != nil
 	switch {
@@ -90,7 +93,7 @@ func (s *Subject) asksReturn(isNew bool) bool {
 	case !pinned:
 		return false
 	}
-	now, newest := Document(*d, p), &h[len(h)-1]
+	now, newest := DocumentForRevision(*d, p), &h[len(h)-1]
 	restored := withSitesOf(target.Deployment, &now, func(string) bool { return true })
 	switch {
 	case !sameSpec(restored, now):
@@ -105,9 +108,10 @@ func (s *Subject) asksReturn(isNew bool) bool {
 	return target.IsPlannedAs(p.Template, p.ClassSpec)
 }
 
-// Document returns a deployment as a revision stores it: with all that its plan took from the package, and
-// without the fields that the control plane writes. It is never paused, because a rollback to it should take effect.
-func Document(d model.Deployment, p *plan.Plan) model.Deployment {
+// DocumentForRevision returns a deployment as a revision stores it: with all that its plan took from the package, and
+// without the fields that the control plane writes. The result is never paused, because a rollback to it should take
+// effect.
+func DocumentForRevision(d model.Deployment, p *plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM, d.EnvOverrides = p.Functions, p.Grid, p.Overrides
 	d.MarkReturn(0)
@@ -115,7 +119,7 @@ func Document(d model.Deployment, p *plan.Plan) model.Deployment {
 	return d
 }
 
-// sameSpec reports whether two documents ask for the same, however they want it rolled out.
+// sameSpec reports whether two documents are equal apart from their rollout settings.
 func sameSpec(a, b model.Deployment) bool {
 	one, err := model.EncodeDeployment(a.WithPolicyOf(&b))
 	if err != nil {

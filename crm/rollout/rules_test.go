@@ -210,12 +210,12 @@ func (sc *scenario) goOn(s *state, o outcome) bool {
 		if s.canStart(i) {
 			sc.start(s, i)
 		}
-		if o.Steps[at].Checks {
+		if o.Steps[at].CallsCheck {
 			s.check(i)
 		}
 	}
-	if *s == was && o.Again > 0 {
-		s.wait(o.Again)
+	if *s == was && o.RequeueAfter > 0 {
+		s.wait(o.RequeueAfter)
 	}
 	for i := range s.sites {
 		if *s == was && !s.status.reason.NeedsApproval() && s.sites[i].closed {

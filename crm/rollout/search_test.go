@@ -180,7 +180,7 @@ func (sc *scenario) ownEvents(s state, try offer) {
 		return
 	}
 	for at, i := range o.at {
-		unchecked := o.Steps[at].Checks && !s.sites[i].okay && !s.sites[i].checkFails
+		unchecked := o.Steps[at].CallsCheck && !s.sites[i].okay && !s.sites[i].checkFails
 		busy = busy || s.canStart(i) || unchecked
 		try(s.canStart(i), "the unit in "+siteNames[i]+" starts", func(s *state) { sc.start(s, i) })
 		try(unchecked, "the check calls "+siteNames[i], func(s *state) { s.check(i) })
@@ -189,7 +189,7 @@ func (sc *scenario) ownEvents(s state, try offer) {
 		try(s.sites[i].falters, siteNames[i]+" answers again", func(s *state) { s.sites[i].falters = false })
 		try(s.sites[i].falters, "the patience with "+siteNames[i]+" ends", func(s *state) { s.sites[i].falters, s.sites[i].offline = false, true })
 	}
-	try(!busy && o.Again > 0, "time passes", func(s *state) { s.wait(o.Again) })
+	try(!busy && o.RequeueAfter > 0, "time passes", func(s *state) { s.wait(o.RequeueAfter) })
 }
 
 func (sc *scenario) userEvents(s state, try offer) {

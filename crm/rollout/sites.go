@@ -10,10 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// AtTodaysSites returns the target of a rollback with the sites of the document now, if both run everywhere. With its
-// old placement, the sites that were added since would keep the rejected revision. cluster returns the zero value for
-// an unknown name.
-func (h History) AtTodaysSites(target model.Revision, now *model.Deployment, cluster func(name string) model.Cluster) model.Revision {
+// WithCurrentSites returns the target revision of a rollback with the site selection of the current document, now. It
+// changes the target only if both use placement.everywhere. With the target's old placement, the sites that were added
+// since would keep the rejected revision. cluster must return the zero value for an unknown name.
+func (h History) WithCurrentSites(target model.Revision, now *model.Deployment, cluster func(name string) model.Cluster) model.Revision {
 	next := slices.IndexFunc(h, func(r model.Revision) bool { return r.Revision > target.Revision })
 	if next < 0 || target.Withdrawn {
 		return target
@@ -27,7 +27,8 @@ func (h History) AtTodaysSites(target model.Revision, now *model.Deployment, clu
 		wasNoSite := c.CreatedAt != nil && (c.CreatedAt.After(h[next].CreatedAt) || !plan.FitsLabels(old.Placement, c.Labels))
 		return wasNoSite || omits(old.TargetEnvs) || omits(old.AvailableEnvs)
 	})
-	// If the revisions since have only added sites, the rollback is meant for those.
+	// If the later revisions have only added sites, the user wants to undo exactly that, so the target keeps its old
+	// placement.
 	changesMore := func(r model.Revision) bool {
 		if r.SharesGroupWith(&target) && !r.HasContentOf(&target) { // another member may be the reason
 			return true
@@ -40,8 +41,9 @@ func (h History) AtTodaysSites(target model.Revision, now *model.Deployment, clu
 	return target
 }
 
-// Restore is Revision.Restore for a result of AtTodaysSites. If that has kept overrides, the document says which.
-// Otherwise an override that a user adds to it later would count as part of the rollback, and skip all gates.
+// Restore is model.Revision.Restore for a result of WithCurrentSites. If that result has kept the env_overrides of
+// added sites, the document records a digest of its overrides. Otherwise an override that a user adds later would count
+// as part of the rollback, and skip the waves, checks and approval.
 func (h History) Restore(target model.Revision, d *model.Deployment) model.Deployment {
 	back := target.Restore(d)
 	if !target.Withdrawn && len(back.EnvOverrides) != len(h.Find(target.Revision).Deployment.EnvOverrides) {
@@ -55,8 +57,8 @@ func approvalOfOverrides(d *model.Deployment) string {
 	return fmt.Sprintf("%d@%.8x", d.PinnedTo(), sha256.Sum256(document))
 }
 
-// withSitesOf returns an old document with the placement and targets of another, and with its overrides for the
-// sites that were added. It changes nothing unless both run everywhere.
+// withSitesOf returns the document old with the placement and the targets of now, and with now's overrides for the
+// sites that were added. It changes nothing unless both documents use placement.everywhere.
 func withSitesOf(old model.Deployment, now *model.Deployment, isAdded func(name string) bool) model.Deployment {
 	if !old.Everywhere() || !now.Everywhere() {
 		return old

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// mostReasons limits the reasons in one message.
-const mostReasons = 3
+// maxReasons limits the number of reasons in one message.
+const maxReasons = 3
 
 func waitsFor(clusters fleet, unknown []string) string {
 	var parts []string
@@ -29,10 +29,10 @@ func queuedText(changing fleet, unknown []string) string {
 	return strings.TrimPrefix(waitsFor(changing.where((*Cluster).asked), unknown)+"; "+text, "; ")
 }
 
-// behindText names the clusters that are behind, except those of waitsText.
+// behindText names the clusters that are behind, except those that waitsText already names.
 func behindText(behind fleet) string {
 	behind = behind.where(func(c *Cluster) bool {
-		isNamed := c.unsaved || c.Turn.unprepared || c.excused
+		isNamed := c.backupHasFailed || c.Preparation.unprepared || c.excused
 		return !c.missed && !c.frozen() && !isNamed
 	})
 	switch {
@@ -44,41 +44,43 @@ func behindText(behind fleet) string {
 	return "behind, and catching up once online: " + behind.String()
 }
 
-// Held is a notable hold, with the clusters that have it.
-type Held struct {
+// HeldClusters is one reason to wait, with the clusters that wait for that reason.
+type HeldClusters struct {
 	Hold
 	Clusters []string
 }
 
-func (h Held) String() string {
+func (h HeldClusters) String() string {
 	return fmt.Sprintf("held in %s: %s", model.NameList(h.Clusters), h.Text)
 }
 
-// held returns the first notable holds, except those of one cause. Each hold of a mixed site is notable.
-func (r *round) held(except model.RolloutCause) (all []Held) {
+// held returns the first few reportable reasons why clusters wait, leaving out those with the cause except. If the
+// members of a group run different revisions at a site, the reason why that site waits is always included.
+func (r *round) held(except model.RolloutCause) (all []HeldClusters) {
 	for i, step := range r.steps {
 		hold := step.Hold()
 		if hold.Cause != "" && r.all[i].isMixed() {
 			hold.Text = "its members run different revisions, and " + hold.Text
-		} else if !hold.IsNotable() || hold.Cause == except {
+		} else if !hold.IsReportable() || hold.Cause == except {
 			continue
 		}
-		if at := slices.IndexFunc(all, func(h Held) bool { return h.Hold == hold }); at >= 0 {
+		if at := slices.IndexFunc(all, func(h HeldClusters) bool { return h.Hold == hold }); at >= 0 {
 			all[at].Clusters = append(all[at].Clusters, r.all[i].Name)
-		} else if len(all) < mostReasons {
-			all = append(all, Held{hold, []string{r.all[i].Name}})
+		} else if len(all) < maxReasons {
+			all = append(all, HeldClusters{hold, []string{r.all[i].Name}})
 		}
 	}
 	return all
 }
 
-// waitsText lists the notable holds, except those of the cause that the message describes.
+// waitsText lists why clusters wait, for the status. It leaves out the cause that the message of said already
+// describes.
 func (r *round) waitsText(said verdict) string {
 	var texts []string
 	for _, held := range r.held(said.cause) {
 		texts = append(texts, held.String())
 	}
-	texts = append(texts, r.skippedText(), excusedText(r.all.where(isExcused)), untriedText(r.Untried, said))
+	texts = append(texts, r.skippedText(), excusedText(r.all.where(isExcused)), untriedText(r.UntriedMembers, said))
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
@@ -86,9 +88,9 @@ func (r *round) waitsText(said verdict) string {
 func (r *round) soakText() string {
 	text := "changed: " + r.all.where(func(c *Cluster) bool { return c.runsUpdate() && (c.Revision == r.Revision || c.InWave) }).String()
 	if r.wave.soakLeft > 0 {
-		text += fmt.Sprintf("; soaking for %s, until %s at the earliest", Span(r.Soak.Value()), r.wave.soakEnds.UTC().Format(time.RFC3339))
+		text += fmt.Sprintf("; soaking for %s, until %s at the earliest", FormatDuration(r.Soak.Value()), r.wave.soakEnds.UTC().Format(time.RFC3339))
 	}
-	if silent := r.wave.unheard.where((*Cluster).falters); len(silent) > 0 {
+	if silent := r.wave.unconfirmed.where((*Cluster).isUnresponsive); len(silent) > 0 {
 		text += "; waiting for an answer from " + silent.String()
 	}
 	if r.Check != nil {
@@ -96,7 +98,7 @@ func (r *round) soakText() string {
 	}
 	var next fleet
 	for _, i := range r.order {
-		if r.steps[i].Wait.Cause == model.CauseWave && len(next) < r.pace.size {
+		if r.steps[i].UpdateHold.Cause == model.CauseWave && len(next) < r.pace.size {
 			next = append(next, r.all[i])
 		}
 	}
@@ -114,7 +116,7 @@ func withReasons(text string, clusters fleet) string {
 	var known, texts []string
 	for _, c := range clusters {
 		why, quoted := c.why()
-		if why == "" || slices.Contains(known, why) || len(texts) == mostReasons {
+		if why == "" || slices.Contains(known, why) || len(texts) == maxReasons {
 			continue
 		}
 		known = append(known, why)
@@ -135,13 +137,14 @@ func withReasons(text string, clusters fleet) string {
 	return text + ": " + strings.Join(texts, "; ")
 }
 
-// waitsForOffline is waitsFor for clusters that count as offline. when follows that word.
+// waitsForOffline returns the message for a rollout that waits for clusters that count as offline. when is inserted
+// after the word "offline".
 func waitsForOffline(clusters fleet, when string) string {
 	text := waitsFor(clusters, nil) + ": offline" + when
-	if full := clusters.where(func(c *Cluster) bool { return c.Full != "" }); len(full) > 0 {
+	if full := clusters.where(func(c *Cluster) bool { return c.VolumeFull != "" }); len(full) > 0 {
 		text += " (a volume that is or was full counts as that: " + full.String() + ")"
 	}
-	if broken := clusters.where(func(c *Cluster) bool { return c.Broken }); len(broken) > 0 {
+	if broken := clusters.where(func(c *Cluster) bool { return c.InfrastructureDown }); len(broken) > 0 {
 		text += " (a machine or a volume that is down counts as that: " + broken.String() + ")"
 	}
 	return text
@@ -156,22 +159,22 @@ func (c *Cluster) why() (text string, quoted bool) {
 	switch {
 	case unit.LastError != "":
 		return unit.LastError, false
-	case c.Full != "":
+	case c.VolumeFull != "":
 		return fullText, false
-	case c.Broken:
+	case c.InfrastructureDown:
 		return cmp.Or(unit.Message, "its machine or its volume is down"), false
 	case c.offline():
 		return "the cluster is offline", false
 	case unit.Phase == model.UnitRunning:
 		return "the old version still answers", false
-	case c.Heard != "":
-		return c.Heard, true
+	case c.LastMessage != "":
+		return c.LastMessage, true
 	}
 	return unit.Message, unit.Phase == model.UnitDeploying || unit.Phase == model.UnitDown
 }
 
-// Span formats a duration without the parts that are zero: 10m, not 10m0s.
-func Span(d time.Duration) string {
+// FormatDuration formats a duration without the parts that are zero: 10m, not 10m0s.
+func FormatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")

@@ -6,11 +6,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A member of a group has passed only where it ran. If all its sites are behind, the group's revision still becomes
-// good, and the member's part has the mark Untried. If its first site then fails, those revisions are no longer good,
-// so the rollout opens again, and on_failure applies.
+// A member of a group is tested only at the sites where it runs. If all those sites are behind, the group's revision
+// still becomes good, but the member's revision is marked Untried. If the member then fails at its first site, the
+// Untried revisions lose their good status. The rollout opens again, and on_failure applies.
 
-// IsUntried reports whether no site has passed with the content of a member's revision, which need not be stored yet.
+// IsUntried reports whether the content of a member's revision has not passed at any site. The revision need not be
+// stored yet.
 func (h History) IsUntried(r *model.Revision, units []model.UnitStatus) bool {
 	hasProved := func(earlier model.Revision) bool { return earlier.Template == r.Template && isTried(earlier) }
 	if r.Group.Name == "" || r.Withdrawn || slices.ContainsFunc(h, hasProved) {
@@ -25,7 +26,7 @@ func passes(u *model.UnitStatus) bool {
 	return u.Phase == model.UnitRunning && !u.Unchecked && !u.FailsCheck && u.Excuse == ""
 }
 
-// hasUnit reports whether a condition holds for some unit with the content of a revision.
+// hasUnit reports whether a predicate is true for some unit that has the content of a revision.
 func (h History) hasUnit(r *model.Revision, units []model.UnitStatus, is func(*model.UnitStatus) bool) bool {
 	return slices.ContainsFunc(units, func(u model.UnitStatus) bool {
 		own := h.Find(u.Revision)
@@ -33,9 +34,10 @@ func (h History) hasUnit(r *model.Revision, units []model.UnitStatus, is func(*m
 	})
 }
 
-// FirstTrial judges the untried part of a member's good revision. It returns that revision if a site has passed with
-// it. If a site has failed, it returns the numbers of the revisions that are no longer good, the oldest first.
-func (h History) FirstTrial(units []model.UnitStatus) (passed *model.Revision, doubted []uint64) {
+// EvaluateUntried evaluates a member's good revision that is marked Untried. If the revision has now passed at a site,
+// it is returned as passed. If it has failed at a site, doubted lists the numbers of the revisions that are no longer
+// good, the oldest first.
+func (h History) EvaluateUntried(units []model.UnitStatus) (passed *model.Revision, doubted []uint64) {
 	good := h.Good()
 	if good == nil || !good.Untried {
 		return nil, nil
@@ -61,7 +63,8 @@ func (h History) FirstTrial(units []model.UnitStatus) (passed *model.Revision, d
 	return nil, doubted
 }
 
-// untriedText names the members that no site has vouched for, once the others have passed.
+// untriedText names the members whose content has not passed at any site. It returns "" until the rest of the group has
+// passed.
 func untriedText(members []string, v verdict) string {
 	if hasPassed := v.phase == model.RolloutComplete || v.reason == model.RolloutAwaitingApproval; !hasPassed || len(members) == 0 {
 		return ""

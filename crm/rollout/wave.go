@@ -8,20 +8,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The units of the current wave have the mark InWave. It is written with the change itself, so no crash can
-// separate the two, and it is removed only when the wave has passed its soak and check.
+// The records of the units in the current wave have the flag InWave. The flag is written in the same command as the
+// change itself, so no crash can separate the two. It is cleared only when the wave has passed its soak time and its
+// check.
 
-// wave is how far the current wave has come.
+// wave describes the progress of the current wave.
 type wave struct {
 	// blockers are the clusters whose unit must run before the wave can pass.
 	blockers fleet
-	// unheard are the clusters that may have lost their uplink to the update.
-	unheard fleet
-	// soaked means that all units have run for their soak. passed means that the check has succeeded too, so
-	// the next wave may start. done means that the rollout need not wait for this wave: it has passed, or it
-	// is the last one and has no check.
+	// unconfirmed are the clusters from which an answer is still needed, because the update (the newest revision) may
+	// have cut their network connection.
+	unconfirmed fleet
+	// soaked means that all units have run for the soak time. passed means that the check has succeeded too, so the
+	// next wave may start. done means that the rollout need not wait for this wave: the wave has passed, or it is the
+	// last one and has no check.
 	soaked, passed, done bool
-	// soakLeft is the rest of the soak. soakEnds is its end by the recorded times, for display.
+	// soakLeft is the remaining soak time. soakEnds is when the soak ends according to the recorded times, and is only
+	// for display.
 	soakLeft time.Duration
 	soakEnds time.Time
 	// trouble says what is wrong with the check, if anything, and reason is the kind of trouble.
@@ -32,19 +35,19 @@ type wave struct {
 // isTested reports whether a cluster runs the update, and is in the current wave.
 func isTested(c *Cluster) bool { return c.InWave && c.runsUpdate() && c.online() }
 
-func (r *round) judgeWave() wave {
+func (r *round) evaluateWave() wave {
 	w := wave{blockers: r.members.where(r.blocks)}
 	soak, tested := r.Soak.Value(), r.members.where(isTested)
 	for _, c := range tested {
-		w.soakLeft = max(w.soakLeft, soak-c.For)
+		w.soakLeft = max(w.soakLeft, soak-c.TimeInPhase)
 		if c.Unit != nil && c.Unit.LastTransitionTime.Add(soak).After(w.soakEnds) {
 			w.soakEnds = c.Unit.LastTransitionTime.Add(soak)
 		}
 	}
-	w.unheard = tested.where(r.isUnheard)
-	w.soaked = len(w.blockers) == 0 && w.soakLeft == 0 && len(w.unheard) == 0
+	w.unconfirmed = tested.where(r.isUnconfirmed)
+	w.soaked = len(w.blockers) == 0 && w.soakLeft == 0 && len(w.unconfirmed) == 0
 	if r.Check == nil {
-		w.passed, w.done = w.soaked, w.soaked || len(w.blockers) == 0 && r.isLastWave() && !tested.any((*Cluster).falters)
+		w.passed, w.done = w.soaked, w.soaked || len(w.blockers) == 0 && r.isLastWave() && !tested.any((*Cluster).isUnresponsive)
 		return w
 	}
 	w.passed = w.soaked && !tested.any(func(c *Cluster) bool { return !c.Check.Okay || c.Check.Busy })
@@ -53,14 +56,14 @@ func (r *round) judgeWave() wave {
 	return w
 }
 
-// isUnheard reports whether a cluster falters, or has given no answer since the end of its soak. Sites are probed too rarely
-// for the clock alone to prove a short soak.
-func (r *round) isUnheard(c *Cluster) bool {
+// isUnconfirmed reports whether a cluster is unresponsive, or has not answered since the end of its soak time. Sites
+// are probed too rarely for elapsed time alone to prove that a site has survived a short soak.
+func (r *round) isUnconfirmed(c *Cluster) bool {
 	soak := r.Soak.Value()
-	return c.falters() || soak > 0 && c.For >= soak && c.For-soak < c.Silence
+	return c.isUnresponsive() || soak > 0 && c.TimeInPhase >= soak && c.TimeInPhase-soak < c.SinceLastAnswer
 }
 
-// isLastWave reports whether no cluster that answers has yet to get the update.
+// isLastWave reports whether all clusters that answer have got the update, and no approval is pending.
 func (r *round) isLastWave() bool { return !r.needsApproval && !r.members.any((*Cluster).waits) }
 
 // blocks reports whether a cluster's unit must run before the next wave starts.
@@ -76,7 +79,7 @@ func (r *round) blocks(c *Cluster) bool {
 	return !r.Rollback || c.Revision == r.Revision // else the rollback has not changed it
 }
 
-// isLate reports whether the units that don't run yet have had their time.
+// isLate reports whether the rollout has waited long enough for the units that do not run yet.
 func (r *round) isLate() bool {
 	asked := r.was(model.RolloutPaused) && r.previous.Reason.NeedsApproval()
 	prepared := r.was(model.RolloutProgressing) && (r.previous.Cause == model.CausePreparing || r.previous.Cause == model.CauseModules)
@@ -84,8 +87,8 @@ func (r *round) isLate() bool {
 	return asked || waitedAtGates || r.staysFailed() || r.stalled(model.RolloutChanging) >= r.Deadline
 }
 
-// checkTrouble returns the worst result of the check in the current wave, or "" if all is well. The
-// text has nothing of the method's answer, because viewers read it.
+// checkTrouble returns the worst result of the check in the current wave, or "" if all is well. The text contains
+// nothing of the method's response, because users with only the viewer role can read it.
 func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 	worst, unreached := &Cluster{}, &Cluster{}
 	for _, c := range r.members {
@@ -94,7 +97,7 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 		case !c.InWave:
 		case counts && c.Check.Failures > worst.Check.Failures:
 			worst = c
-		case isTested(c) && c.Check.Unreached != "" && !c.Check.Away && unreached.Name == "":
+		case isTested(c) && c.Check.UnreachedReason != "" && !c.Check.SiteUnreachable && unreached.Name == "":
 			unreached = c
 		}
 	}
@@ -102,7 +105,7 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 	switch {
 	case failed.Failures >= model.CheckFailures:
 		return model.RolloutCheckFailed, failed.FailureText(worst.Name, method)
-	case failed.Failures > 0 && failed.Unreached == "":
+	case failed.Failures > 0 && failed.UnreachedReason == "":
 		return model.RolloutFailing, fmt.Sprintf("the check is failing in %s: method %s %s (%d of %d failures)", worst.Name, method, failed.Outcome, failed.Failures, model.CheckFailures)
 	case failed.Failures > 0:
 		unreached = worst
@@ -110,10 +113,10 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 		return "", ""
 	}
 	return model.RolloutCheckUnreachable, fmt.Sprintf("the check can't call method %s in %s: %s; the rollout waits until a call succeeds, or rollout.check is removed",
-		method, unreached.Name, unreached.Check.Unreached)
+		method, unreached.Name, unreached.Check.UnreachedReason)
 }
 
-// FailureText describes a check that has failed for good.
+// FailureText describes a check that has failed so often that the failure is final.
 func (c Check) FailureText(cluster, method string) string {
 	return fmt.Sprintf("the check failed in %s: method %s %s, %d times in a row; the call was %s", cluster, method, c.Outcome, model.CheckFailures, c.Command)
 }
@@ -121,14 +124,14 @@ func (c Check) FailureText(cluster, method string) string {
 // callsCheck reports whether the check is to be called in a cluster. It is repeated throughout the soak.
 func (r *round) callsCheck(c *Cluster) bool {
 	needed := !r.wave.soaked || !c.Check.Okay
-	answers := isTested(c) && !c.falters()
+	answers := isTested(c) && !c.isUnresponsive()
 	return r.Check != nil && answers && needed && r.isActive()
 }
 
 // staysInWave reports whether a cluster's unit of the update belongs to the current wave after a step.
 func (r *round) staysInWave(c *Cluster, step Step) bool {
 	switch {
-	case !r.tests(), !r.open, r.completes, c.aside, step.Due != DueUpdate:
+	case !r.tests(), !r.open, r.completes, c.setAside, step.Due != DueUpdate:
 		return false
 	case step.Begins != 0:
 		return true
@@ -146,8 +149,9 @@ func (r *round) failsInWave(c *Cluster, step Step) bool {
 	return isChecked && (c.Check.Failures > 0 || stillFails)
 }
 
-// MostRechecks is how many of the clusters that have passed are checked again, before a revision is trusted further.
-const MostRechecks = 10
+// MaxRechecks limits how many of the clusters that have passed are checked again before a rollout continues after a
+// long wait.
+const MaxRechecks = 10
 
 // reopensWave puts some clusters that have passed back into the wave, if the rollout is about to go on after a long
 // wait. It reports whether it did. Their units have run for their soak, so only the check is repeated.
@@ -157,10 +161,10 @@ func (r *round) reopensWave() bool {
 	}
 	goesOn := r.completes
 	for i, step := range r.steps {
-		goesOn = goesOn || !r.optional[r.all[i]] && (step.Begins == Release || step.Wait.isPreparation())
+		goesOn = goesOn || !r.optional[r.all[i]] && (step.Begins == Release || step.UpdateHold.isPreparation())
 	}
 	passed := r.members.where(func(c *Cluster) bool { return goesOn && c.hasTried() && c.online() && !c.InWave })
-	for _, c := range passed[:min(len(passed), MostRechecks)] {
+	for _, c := range passed[:min(len(passed), MaxRechecks)] {
 		c.InWave, c.Check = true, Check{}
 	}
 	return len(passed) > 0

@@ -9,32 +9,33 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A cluster's window says when the units that serve there may change. This file has that gate, and what follows
-// from it for the rollout as a whole.
+// A cluster's window says when the units that serve there may change. This file has the gate that enforces windows, and
+// their effects on the rollout as a whole.
 
 var frozenHold = Hold{model.CauseFrozen, "it is frozen", UntilItsTurn}
 
-// shutter is a cluster's window at the time of a decision.
-type shutter struct {
-	// closed means that the window keeps the update from the cluster.
+// windowState is the state of a cluster's window at the time of a decision.
+type windowState struct {
+	// closed means that the cluster must wait for its window before it gets the update (the newest revision).
 	closed bool
 	// missed means that the cluster lacks the update, and was offline in its window.
 	missed bool
-	// skipped means that the cluster is closed, and counts as behind: it is frozen, has missed its window, or
-	// has nothing to do with a rollback. A cluster whose backup has failed, or that is unprepared, is skipped too.
+	// skipped means that the rollout goes on without the cluster, and counts it as behind. That is so if its window is
+	// closed and the cluster is frozen, has missed its window, or is not affected by the current rollback. A cluster
+	// whose backup has failed, or whose preparation is late, is skipped too.
 	skipped bool
 	// changes is when the window next opens or closes, or zero.
 	changes time.Time
 }
 
-// readWindows sets the shutter of each cluster.
+// readWindows sets the windowState of each cluster.
 func (r *round) readWindows() {
 	changes, wasMissed := map[*model.Window]time.Time{}, map[string]bool{}
 	for _, name := range r.previous.MissedClusters() {
 		wasMissed[name] = true
 	}
 	for _, c := range r.all {
-		c.shutter = shutter{}
+		c.windowState = windowState{}
 		if c.Window == nil {
 			continue
 		}
@@ -53,13 +54,13 @@ func (r *round) readWindows() {
 	}
 }
 
-// hasToWait reports whether a release to a cluster waits for its window. A cluster without a unit gets the good
-// revision meanwhile, if it can.
+// hasToWait reports whether a release to a cluster must wait for the cluster's window. A cluster without a unit waits
+// only if it can get the good revision in the meantime.
 func (r *round) hasToWait(c *Cluster) bool {
 	switch {
 	case r.LiftsWindows && !c.Window.IsFrozen():
 		return false
-	case r.Rollback && !c.Older, r.Passed && c.Has == HasRejected: // it returns
+	case r.Rollback && !c.RunsOlderRevision, r.Passed && c.Has == HasRejected: // it returns
 		return false
 	case c.Has == HasNone:
 		return r.Good != 0 && !r.Passed && c.GoodHold == Hold{}
@@ -67,10 +68,10 @@ func (r *round) hasToWait(c *Cluster) bool {
 	return c.Window.IsFrozen() || c.Serves || !c.Down && r.Good != 0
 }
 
-// window holds the releases and catch-ups of a cluster whose window is closed.
+// window is the gate that blocks the releases and catch-ups of a cluster whose window is closed.
 func window(_ *round, c *Cluster, change Change) Hold {
 	switch {
-	case !c.closed, change == Repair, change == Return:
+	case !c.closed, change == Repair, change == ReturnToGood:
 		return Hold{}
 	case c.refused != "":
 		return refusal(c)
@@ -82,7 +83,7 @@ func window(_ *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseWindow, "it waits for its window", UntilItsTurn}
 }
 
-// isRevocable reports whether a change was admitted only because a window is open.
+// isRevocable reports whether a change was allowed only because the cluster's window is open.
 func (r *round) isRevocable(c *Cluster, change Change) bool {
 	return c.Window != nil && c.isUpdatedBy(change) && r.hasToWait(c)
 }
@@ -92,9 +93,10 @@ func (c *Cluster) isUpdatedBy(change Change) bool {
 	return (change == Release || change == CatchUp) && c.Has != HasNone
 }
 
-// fetchesModules reports whether a cluster should get the update's modules before its turn in a window.
+// fetchesModules reports whether a cluster should download the update's modules ahead of time, while it waits to change
+// in its window.
 func (r *round) fetchesModules(c *Cluster, step Step) bool {
-	isLater := !c.changes.IsZero() && step.Begins == 0 && !step.FetchesGood
+	isLater := !c.changes.IsZero() && step.Begins == 0 && !step.FetchesGoodModules
 	updateWillCome := !r.Unplanned && (r.isActive() || !r.open)
 	return isLater && c.online() && !c.held() && updateWillCome
 }
@@ -102,13 +104,14 @@ func (r *round) fetchesModules(c *Cluster, step Step) bool {
 // awaitsWindow reports whether the next change of a cluster waits only for its window. An offline cluster may be
 // back by then.
 func (r *round) awaitsWindow(c *Cluster, step Step) bool {
-	cause := step.Wait.Cause
+	cause := step.UpdateHold.Cause
 	willOpen := c.closed && !c.changes.IsZero()
 	isOnlyOffline := cause == model.CauseOffline && !r.needsApproval
 	return willOpen && (cause == model.CauseWindow || isOnlyOffline)
 }
 
-// nextOpening returns the clusters that wait only for their windows, and when the first of those opens.
+// nextOpening returns the clusters that satisfy counts and wait only for their windows, and the time at which the first
+// of these windows opens.
 func (r *round) nextOpening(counts func(*Cluster) bool) (waiting fleet, first time.Time) {
 	for i, c := range r.all {
 		if !counts(c) || !r.awaitsWindow(c, r.steps[i]) {
@@ -122,7 +125,7 @@ func (r *round) nextOpening(counts func(*Cluster) bool) (waiting fleet, first ti
 	return waiting, first
 }
 
-// holdingUp returns the clusters without which an open rollout can't go on.
+// holdingUp returns the clusters without which a rollout in progress cannot continue.
 func (r *round) holdingUp() map[*Cluster]bool {
 	needsMore, holding := !r.absence.excused || r.ranNowhere(), map[*Cluster]bool{}
 	for _, c := range r.members {
@@ -132,10 +135,10 @@ func (r *round) holdingUp() map[*Cluster]bool {
 	return holding
 }
 
-// windowVerdict returns the verdict on a rollout that has nothing left but clusters that are closed or offline. It
-// returns false if a deadline runs for some of them.
+// windowVerdict returns the phase and the message for a rollout whose remaining clusters are all outside their windows
+// or offline. It returns false if the progress deadline applies to some of them.
 func (r *round) windowVerdict() (verdict, bool) {
-	if !r.hasWindows || len(r.Unknown) > 0 || r.awaited().any((*Cluster).offline) {
+	if !r.hasWindows || len(r.UnknownTargets) > 0 || r.awaited().any((*Cluster).offline) {
 		return verdict{}, false
 	}
 	holds := r.holdingUp()
@@ -154,7 +157,8 @@ func (r *round) windowVerdict() (verdict, bool) {
 	return v, v.cause != ""
 }
 
-// windowWait describes the wait of so many clusters, until the first of their windows opens.
+// windowWait builds the status of a wait for windows. waiting is the number of waiting clusters, and first is when the
+// first of their windows opens.
 func (r *round) windowWait(waiting int, first time.Time) model.WindowWait {
 	wait, known := model.WindowWait{Clusters: uint32(waiting), Opens: first.UTC()}, r.previous.Windows
 	if r.was(model.RolloutProgressing) && known.Clusters == wait.Clusters && known.Opens.Equal(first) {
@@ -193,7 +197,7 @@ func (r *round) skippedText() string {
 		parts = append(parts, "frozen, and behind: "+frozen.String())
 	}
 	if refusing := r.all.where(refuses); len(refusing) > 0 {
-		parts = append(parts, Held{refusal(refusing[0]), refusing.names()}.String())
+		parts = append(parts, HeldClusters{refusal(refusing[0]), refusing.names()}.String())
 	}
 	return strings.Join(parts, "; ")
 }
@@ -210,8 +214,9 @@ func refusal(c *Cluster) Hold {
 
 func hasMissed(c *Cluster) bool { return c.missed }
 
-// isProven reports whether an update that waits for windows has passed wherever it ran, and in enough clusters. It
-// becomes good if the next release replaces it. Otherwise one weekly window would keep all daily releases from that.
+// isProven reports whether an update that waits for windows has passed wherever it ran, and in enough clusters. Such an
+// update becomes good if the next release replaces it. Otherwise one cluster with a weekly window would prevent daily
+// releases from ever becoming good.
 func (r *round) isProven() bool {
 	mayBecomeGood := r.open && !r.Passed && !r.Paused && r.mayPass()
 	if !mayBecomeGood || !r.members.any(func(c *Cluster) bool { return c.closed && c.waits() }) {
@@ -223,7 +228,7 @@ func (r *round) isProven() bool {
 	return r.members.any((*Cluster).hasTried) && hasPassed && lacking <= r.MaxOffline.AtMost(len(counted))
 }
 
-// windowChange returns the time until the first window opens or closes that matters to the decision, or 0.
+// windowChange returns the time until the next opening or closing of a window that matters to the decision, or 0.
 func (r *round) windowChange() time.Duration {
 	matters := r.all.where(func(c *Cluster) bool { return !c.changes.IsZero() })
 	if len(matters) == 0 {
@@ -235,10 +240,10 @@ func (r *round) windowChange() time.Duration {
 // waveTime is how long a preview expects a wave to take.
 func (r *round) waveTime() time.Duration { return time.Minute + r.Soak.Value() }
 
-// rests reports whether no change is under way, or waits for its wave or the end of a pause.
-func (r *round) rests() bool {
+// isIdle reports whether no change is in progress, and no change waits for its wave or for the end of a pause.
+func (r *round) isIdle() bool {
 	goesOn := func(s Step) bool {
-		return s.Begins != 0 || s.Prepares || s.Wait.Cause == model.CauseWave || s.Wait.Cause == model.CausePaused
+		return s.Begins != 0 || s.IsPreparing || s.UpdateHold.Cause == model.CauseWave || s.UpdateHold.Cause == model.CausePaused
 	}
 	return !slices.ContainsFunc(r.steps, goesOn) && !r.all.any(func(c *Cluster) bool { return r.isCatchingUp(c) && !r.failsToCatchUp(c) })
 }

@@ -22,6 +22,7 @@ type Store = storage.ViewApplier
 type Inventory interface {
 	Clusters() []inventory.ClusterView
 	UnitsOn(cluster string) []inventory.UnitRef
+	// ClassOf returns the key of a deployment's class, or "" if the deployment does not exist.
 	ClassOf(deployment string) string
 }
 
@@ -29,14 +30,15 @@ type Inventory interface {
 type Config struct {
 	// Interval is the time between rounds. The jitter is 20%.
 	Interval time.Duration
-	// FiguresInterval is the minimum time between two writes of a unit's state if only its metrics
-	// changed. Share is the fraction by which a metric must differ.
-	FiguresInterval time.Duration
-	Share           float64
-	// Silence is how long a cluster must have been lost before its units' health is unknown.
-	Silence time.Duration
-	// Batch is how many states are written at once.
-	Batch int
+	// MetricsInterval is the minimum time between two writes of a unit's state if only its metrics changed.
+	// MinMetricChange is the fraction by which a metric must differ to be written.
+	MetricsInterval time.Duration
+	MinMetricChange float64
+	// UnknownAfter is how long a cluster must have been unreachable before the health of its units is reported as
+	// unknown.
+	UnknownAfter time.Duration
+	// BatchSize is how many states are written at once.
+	BatchSize int
 	// StoreTimeout bounds one read or write of the store.
 	StoreTimeout time.Duration
 }
@@ -44,14 +46,14 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Interval: 10 * time.Second, FiguresInterval: 5 * time.Minute, Share: 0.1, Silence: 5 * time.Minute,
-		Batch: 200, StoreTimeout: 10 * time.Second,
+		Interval: 10 * time.Second, MetricsInterval: 5 * time.Minute, MinMetricChange: 0.1, UnknownAfter: 5 * time.Minute,
+		BatchSize: 200, StoreTimeout: 10 * time.Second,
 	}
 }
 
 // Validate returns an error when a Reporter cannot work with c.
 func (c Config) Validate() error {
-	if c.Interval <= 0 || c.Batch <= 0 || c.StoreTimeout <= 0 || c.Share < 0 {
+	if c.Interval <= 0 || c.BatchSize <= 0 || c.StoreTimeout <= 0 || c.MinMetricChange < 0 {
 		return errors.New("runtime states: interval, batch and store timeout must be positive, and the share not negative")
 	}
 	return nil
@@ -93,8 +95,8 @@ func New(cfg Config, deps Deps) (*Reporter, error) {
 	}, nil
 }
 
-// Heard receives the full list of records from a cluster's CRM. It does not block.
-func (r *Reporter) Heard(cluster string, records []model.DeploymentRecord) {
+// ObserveRecords receives the full list of records from a cluster's CRM. It does not block.
+func (r *Reporter) ObserveRecords(cluster string, records []model.DeploymentRecord) {
 	told := make(map[string]report, len(records))
 	for _, record := range records {
 		is := reportOf(record)

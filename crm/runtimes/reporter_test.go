@@ -150,11 +150,11 @@ func TestStatesFollowUnits(t *testing.T) {
 	w.want("u", "RUNNING", model.RuntimeHealthy, none)
 	before := told("u", nil, false)
 	before[0].Status.Condition = "Provisioning"
-	w.reporter.Heard("a", before)
+	w.reporter.ObserveRecords("a", before)
 	w.after(time.Second)
 	w.want("u", "RUNNING", model.RuntimeHealthy, none)
 	busy := model.RuntimeMetrics{CPUUsage: 0.5, RequestCount: 100}
-	w.reporter.Heard("a", told("u", &busy, false))
+	w.reporter.ObserveRecords("a", told("u", &busy, false))
 	w.after(time.Second)
 	w.want("u", "RUNNING", model.RuntimeDegraded, busy)
 
@@ -163,7 +163,7 @@ func TestStatesFollowUnits(t *testing.T) {
 	if w.after(time.Hour) {
 		t.Errorf("a new leader wrote %+v", w.stored())
 	}
-	w.reporter.Heard("a", told("u", &model.RuntimeMetrics{CPUUsage: -1}, true))
+	w.reporter.ObserveRecords("a", told("u", &model.RuntimeMetrics{CPUUsage: -1}, true))
 	w.after(time.Second)
 	w.want("u", "RUNNING", model.RuntimeHealthy, busy)
 	w.unit("a", "u", model.UnitDown)
@@ -182,7 +182,7 @@ func TestFewWrites(t *testing.T) {
 	w := newWorld(t)
 	w.unit("a", "u", model.UnitRunning)
 	w.unit("b", "v", model.UnitRunning)
-	w.reporter.Heard("a", told("u", &model.RuntimeMetrics{RequestCount: 1000}, true))
+	w.reporter.ObserveRecords("a", told("u", &model.RuntimeMetrics{RequestCount: 1000}, true))
 	w.after(0)
 	for _, step := range []struct {
 		name     string
@@ -197,12 +197,12 @@ func TestFewWrites(t *testing.T) {
 		{"a lot more, after a while", 6 * time.Minute, 10_000, true},
 		{"the counter began anew", 6 * time.Minute, 3, true},
 	} {
-		w.reporter.Heard("a", told("u", &model.RuntimeMetrics{RequestCount: step.requests}, true))
+		w.reporter.ObserveRecords("a", told("u", &model.RuntimeMetrics{RequestCount: step.requests}, true))
 		if wrote := w.after(step.pass); wrote != step.writes {
 			t.Errorf("%s: wrote %t, want %t", step.name, wrote, step.writes)
 		}
 	}
-	w.reporter.Heard("b", told("v", &model.RuntimeMetrics{CPUUsage: 0.01}, true))
+	w.reporter.ObserveRecords("b", told("v", &model.RuntimeMetrics{CPUUsage: 0.01}, true))
 	if !w.after(time.Second) || w.after(time.Second) {
 		t.Error("the first figures of a unit must be written at once, and once")
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// rounds holds the state of the rounds of one leader run.
+// rounds holds what a Reporter remembers between its rounds during one term as the leader.
 type rounds struct {
 	*Reporter
 	term uint64
@@ -42,12 +42,12 @@ func (r *rounds) once(ctx context.Context) error {
 		}
 	}
 	slices.Sort(gone)
-	for part := range slices.Chunk(changes, r.cfg.Batch) {
+	for part := range slices.Chunk(changes, r.cfg.BatchSize) {
 		if err := r.write(ctx, part, nil, at); err != nil {
 			return err
 		}
 	}
-	for part := range slices.Chunk(gone, r.cfg.Batch) {
+	for part := range slices.Chunk(gone, r.cfg.BatchSize) {
 		if err := r.write(ctx, nil, part, at); err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (r *rounds) compare(at time.Time) (changes []change, present map[string]boo
 			} else if is, there := heard[unit.CRMID]; there {
 				told = &is
 			}
-			if now := judge(unit, lost, told, before); r.cfg.worth(before, now, at) {
+			if now := computeState(unit, lost, told, before); r.cfg.isWorthWriting(before, now, at) {
 				changes = append(changes, change{unit, now})
 			}
 		}

@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Some failures change no phase, and have no condition or event of their own; see model.UnitVerdict.IsSilent.
+// failingSilently returns the units with a failure that changes no phase, and has no condition or event of its own; see
+// model.UnitVerdict.IsSilent.
 
 func failingSilently(units []model.UnitStatus) (found []model.UnitStatus) {
 	for i := range units {
@@ -18,7 +19,8 @@ func failingSilently(units []model.UnitStatus) (found []model.UnitStatus) {
 	return found
 }
 
-// answers returns the condition Answers, which a deployment has only while it is False.
+// answers returns the condition Answers with the status False if some unit fails silently. Otherwise the deployment
+// does not have this condition.
 func (o observer) answers() []model.Condition {
 	failing := failingSilently(o.Records)
 	if len(failing) == 0 {
@@ -31,8 +33,8 @@ func (o observer) answers() []model.Condition {
 	return []model.Condition{verdict(model.ConditionAnswers, model.ConditionFalse, first.Reason, "%sin %s, %s", others, failing[0].Cluster, first.Text())}
 }
 
-// answerEvents returns the beginnings and the ends of those failures. A central outage can fail the check at all
-// sites, so only its first and its last site have an event.
+// answerEvents returns an event when a silent failure begins, and when it ends. A central outage can fail the check at
+// all sites, so only the first site that fails the check and the last site that recovers get an event.
 func (in Input) answerEvents() (events []model.Event) {
 	before, now := failingSilently(in.Stored), failingSilently(in.Records)
 	for _, u := range unlike(now, before) {
@@ -52,7 +54,8 @@ func (in Input) answerEvents() (events []model.Event) {
 	return events
 }
 
-// unlike returns one unit for each failure that none of the others has.
+// unlike returns one of units for each failure that no unit in others has. A failed check counts as the same failure in
+// all clusters.
 func unlike(units, others []model.UnitStatus) (found []model.UnitStatus) {
 	known := map[[2]string]bool{}
 	for i, u := range slices.Concat(others, units) {

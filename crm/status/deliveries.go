@@ -9,7 +9,8 @@ import (
 
 func lacksDelivery(u model.UnitStatus) bool { return u.Delivery.Stuck }
 
-// delivered returns the condition Delivered, which a deployment has only while it is False.
+// delivered returns the condition Delivered with the status False if a publication does not reach some site. Otherwise
+// the deployment does not have this condition.
 func (o observer) delivered() []model.Condition {
 	var stuck []model.UnitStatus
 	for i := range o.Records {
@@ -31,7 +32,7 @@ func lackText(u *model.UnitStatus) string {
 	return u.Cluster + " lacks publication " + u.Delivery.Publication + ": " + u.Delivery.Message
 }
 
-// deliveryEvents returns an event when the deliveries to a site get stuck, and when they no longer are.
+// deliveryEvents returns an event when the delivery of a publication to a site gets stuck, and when it recovers.
 func (in Input) deliveryEvents() (events []model.Event) {
 	for i := range in.Records {
 		u := &in.Records[i]

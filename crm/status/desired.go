@@ -13,36 +13,37 @@ import (
 type Desired struct {
 	// Deleting means that no unit should exist.
 	Deleting bool
-	// Unplanned means that the update has no plan (PlanErr says why), so nothing of it starts. A
-	// failed plan must not tear down running units.
+	// Unplanned means that the newest revision has no plan, so none of its units start. PlanErr says why. A failed plan
+	// must not tear down running units.
 	Unplanned bool
 	PlanErr   *plan.Error
-	// Plan is the update's. Earlier has the clusters that another revision governs, which is usually the good one.
+	// Plan is the plan of the newest revision. Earlier maps each cluster that should run an earlier revision, usually
+	// the good one, to that revision.
 	Plan    plan.Plan
-	Earlier map[string]*rollout.Earlier
+	Earlier map[string]*rollout.EarlierRevision
 	// Avoided is the value to record as the deployment's AvoidedClusters.
 	Avoided []model.AvoidedCluster
-	// Left holds the new entries of Avoided. Stuck lists the clusters that the deployment was asked
-	// to leave but cannot.
-	Left  []model.AvoidedCluster
-	Stuck []string
+	// NewlyAvoided holds the new entries of Avoided. Stuck lists the clusters that the deployment was asked to leave
+	// but cannot.
+	NewlyAvoided []model.AvoidedCluster
+	Stuck        []string
 	// Unprobed lists the clusters that have not been probed yet and so may still be eligible. It is
 	// set only if there are too few other clusters.
 	Unprobed []string
 }
 
-// Awaits reports whether planning is waiting for clusters to be probed.
-func (desired Desired) Awaits() bool {
+// AwaitsProbes reports whether planning is waiting for clusters to be probed.
+func (desired Desired) AwaitsProbes() bool {
 	return desired.PlanErr != nil && desired.PlanErr.Reason == model.ReasonAwaitingProbes
 }
 
-// MayRepair reports whether a deployment without a plan may still get its good revision. A package that is
-// disabled or gone starts nothing.
+// MayRepair reports whether missing units may still be recreated from the good revision, although the deployment has no
+// plan. They may not if the package is disabled or deleted.
 func (desired Desired) MayRepair() bool {
 	return desired.PlanErr.Reason != plan.ReasonPackageDisabled && desired.PlanErr.Reason != plan.ReasonPackageNotFound
 }
 
-// PlanIn returns the plan that governs the units of a cluster.
+// PlanIn returns the plan that applies to a cluster: the plan in Earlier if there is one, and otherwise Plan.
 func (desired *Desired) PlanIn(cluster string) *plan.Plan {
 	if earlier := desired.Earlier[cluster]; earlier != nil {
 		return earlier.Plan
@@ -50,7 +51,7 @@ func (desired *Desired) PlanIn(cluster string) *plan.Plan {
 	return &desired.Plan
 }
 
-// DueUnits returns the unit of each selected cluster, from the plan that governs it.
+// DueUnits returns the unit that each selected cluster should run, taken from the plan that applies to that cluster.
 func (desired Desired) DueUnits() []model.DeploymentUnit {
 	if len(desired.Earlier) == 0 {
 		return desired.Plan.Units
@@ -64,11 +65,12 @@ func (desired Desired) DueUnits() []model.DeploymentUnit {
 	return units
 }
 
-// Leaving returns the units that stay until others have their objects, by the plans that govern them.
-func (desired Desired) Leaving() []plan.Stake {
-	leaving := slices.DeleteFunc(slices.Clone(desired.Plan.Leaving), func(s plan.Stake) bool { return desired.Earlier[s.Cluster] != nil })
+// LeavingUnits returns the units that are to be deleted once other units have copies of their objects. For each
+// cluster, it uses the plan that applies there.
+func (desired Desired) LeavingUnits() []plan.UnitAtStake {
+	leaving := slices.DeleteFunc(slices.Clone(desired.Plan.AwaitingHandover), func(s plan.UnitAtStake) bool { return desired.Earlier[s.Cluster] != nil })
 	for cluster, earlier := range desired.Earlier {
-		for _, stake := range earlier.Plan.Leaving {
+		for _, stake := range earlier.Plan.AwaitingHandover {
 			if stake.Cluster == cluster {
 				leaving = append(leaving, stake)
 			}
@@ -86,8 +88,8 @@ func (desired Desired) Selected() []string {
 	return clusters
 }
 
-// Staying returns the clusters that the deployment should leave but cannot.
-func (desired Desired) Staying() []string {
+// StrandedClusters returns the clusters that the deployment should leave but cannot.
+func (desired Desired) StrandedClusters() []string {
 	clusters := slices.Concat(desired.Plan.Stranded, desired.Stuck)
 	slices.Sort(clusters)
 	return slices.Compact(clusters)

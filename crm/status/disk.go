@@ -10,7 +10,8 @@ import (
 
 var fullReasons = map[model.Fullness]string{model.FullNow: model.ReasonVolumeFull, model.FullEarlier: model.ReasonVolumeWasFull}
 
-// volumeHasRoom returns the condition VolumeHasRoom, which a deployment has only while it is False.
+// volumeHasRoom returns the condition VolumeHasRoom with the status False if some volume is or was full. Otherwise the
+// deployment does not have this condition.
 func (o observer) volumeHasRoom() []model.Condition {
 	var full []model.UnitStatus
 	for i := range o.Records {
@@ -30,7 +31,7 @@ func (o observer) volumeHasRoom() []model.Condition {
 		"%sin %s, %s", others, worst.Cluster, worst.FullnessText())}
 }
 
-// diskEvents returns events about volumes that fill up, and about guards that were dropped.
+// diskEvents returns events about volumes that fill up, and about data grids that had to start without their guard.
 func (in Input) diskEvents() (events []model.Event) {
 	for _, unit := range in.Records {
 		switch old, _ := storage.FindUnit(in.Stored, storage.RefOf(unit)); {

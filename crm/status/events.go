@@ -25,7 +25,7 @@ func (in Input) event(kind model.EventType, reason, format string, args ...any) 
 // makes it.
 func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
-	for _, left := range in.Desired.Left {
+	for _, left := range in.Desired.NewlyAvoided {
 		e := in.event(model.EventWarning, "Evicted", "leaves cluster %s: %s", left.Cluster, left.Message)
 		if left.Reason == model.AvoidDrain {
 			e.Type = model.EventNormal
@@ -45,8 +45,9 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.deliveryEvents()...)
 	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)
 	events = append(events, in.missedEvents(observed.RolloutStatus)...)
-	events = append(events, in.turnEvents(observed.RolloutStatus)...)
-	// A unit that the rollout has not reached also runs, so Ready alone would report each wave.
+	events = append(events, in.waveEvents(observed.RolloutStatus)...)
+	// Ready is also true while a unit that the rollout has not reached is running. So Ready alone would cause an event
+	// after each wave.
 	runs := func(o model.DeploymentObserved) bool {
 		return isTrue(o.Conditions, model.ConditionReady) && o.Condition == model.DeploymentRunning
 	}
@@ -65,8 +66,8 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	return events
 }
 
-// LastEvent returns the event that says that nothing is left of a deleted deployment.
-func LastEvent(in Input) model.Event {
+// DeletedEvent returns the event that says that nothing is left of a deleted deployment.
+func DeletedEvent(in Input) model.Event {
 	return in.event(model.EventNormal, model.ReasonDeleted, "all units are gone")
 }
 
@@ -75,7 +76,7 @@ func (in Input) placeEvents(observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
 	for _, m := range in.Moves {
 		reason, text := "Moved", "moves from cluster %s to %s"
-		if m.Back {
+		if m.IsFailback {
 			reason, text = "Failback", "goes back from cluster %s to %s"
 		}
 		e := in.event(model.EventNormal, reason, text, m.From, m.To)
@@ -178,7 +179,7 @@ func (in Input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 		return nil
 	}
 	if now.Revision > 1 && (before == nil || before.Revision != now.Revision) {
-		if in.IsReturn && was != model.RolloutRolledBack {
+		if in.IsRollback && was != model.RolloutRolledBack {
 			add(model.EventNormal, "RolloutUndone", "goes back to revision %d on request", in.Deployment.PinnedTo())
 		}
 		add(model.EventNormal, "RolloutStarted", "rolling out %s to %s", name, model.Counted(int(now.Total), "cluster"))
@@ -222,8 +223,8 @@ func (in Input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	return events
 }
 
-// missedEvents returns one event about the clusters that a rollout has left behind, because they were offline in their
-// window. It waits for the end of the rollout, because a short outage is no news.
+// missedEvents returns one event about the clusters that a rollout has left behind because they were offline in their
+// window. It waits for the end of the rollout, because a short outage is not worth an event.
 func (in Input) missedEvents(now *model.RolloutStatus) []model.Event {
 	if now == nil || now.Phase != model.RolloutComplete || in.Deployment.IsWithdrawn() {
 		return nil
@@ -254,8 +255,8 @@ func isTrue(conditions []model.Condition, kind string) bool {
 // Movement is a deployment's move from one cluster to another.
 type Movement struct {
 	From, To string
-	// Back means that this is a failback: From was the stand-in for To.
-	Back bool
+	// IsFailback means that the deployment moves back to its original cluster: From was the stand-in for To.
+	IsFailback bool
 }
 
 func moved(moves []Movement, to string) bool {

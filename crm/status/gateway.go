@@ -5,7 +5,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// gatewayReaches returns the condition GatewayReaches, which a deployment has only while it is False.
+// gatewayReaches returns the condition GatewayReaches with the status False if calls through some gateway fail.
+// Otherwise the deployment does not have this condition.
 func (o observer) gatewayReaches() []model.Condition {
 	var failing []model.UnitStatus
 	for _, unit := range o.Records {

@@ -6,7 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// objectsKept returns the condition ObjectsKept, which a deployment has only while it is False.
+// objectsKept returns the condition ObjectsKept with the status False if a site has lost objects, or if a data grid has
+// recently started empty. Otherwise the deployment does not have this condition.
 func (o observer) objectsKept() []model.Condition {
 	var lost, emptied []string
 	for i := range o.Records {

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// objectEvents returns events about the objects in data grids: a change is waiting because of them,
-// or a data grid that may hold some is being deleted.
+// objectEvents returns events about the objects in data grids, for example when a change waits because it would lose
+// objects, or when a data grid that may hold objects is being deleted.
 func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
 	if now := progressOf(observed.Conditions); now.Reason == model.ReasonObjectsAtStake {
@@ -45,7 +45,7 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 		case old.GridPod != "" && unit.GridPod != old.GridPod:
 			events = append(events, in.unitEvent(unit, "DataGridRestarted",
 				"the data grid of unit %s began anew: it has what other clusters held copies of, and lost the rest", unit.ID))
-		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDeploying && unit.Runs == "" && in.Capabilities(unit.Cluster).Seen():
+		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDeploying && unit.Runs == "" && in.Capabilities(unit.Cluster).HasKubernetesAccess():
 			e := in.unitEvent(unit, "UnitIncomplete", "%s", cmp.Or(unit.Message, "some of its pods are not ready"))
 			if unit.Volume != nil { // each restart and each restore has such a gap; if it lasts, the unit gets a Trouble
 				e.Type = model.EventNormal
@@ -75,8 +75,8 @@ func (in Input) emptyStart(unit, old model.UnitStatus) string {
 	return ""
 }
 
-// formerVolumeID returns the id that the unit's claim had when the unit last ran there, or else its predecessor. It
-// returns "" after a restore, because that uses the other claim.
+// formerVolumeID returns the volume id that was last recorded for the unit's claim, by this unit or else by its
+// predecessor. It returns "" after a restore, because a restore switches to another claim.
 func (in Input) formerVolumeID(unit, old model.UnitStatus) string {
 	for _, u := range append([]model.UnitStatus{old}, plan.UnitsIn(in.Stored, unit.Cluster)...) {
 		if u.VolumeID != "" && u.Volume != nil && unit.Volume != nil && u.LiveClaim() == unit.LiveClaim() {
@@ -86,8 +86,8 @@ func (in Input) formerVolumeID(unit, old model.UnitStatus) string {
 	return ""
 }
 
-// isFirstAfterReplacement reports whether the deployment had served from a volume in the unit's cluster, but not since
-// the join with --replace that the unit has now seen.
+// isFirstAfterReplacement reports whether this is the unit's first run since its site was replaced (a join with
+// --replace), and the deployment had served from a volume in that cluster before.
 func (in Input) isFirstAfterReplacement(unit model.UnitStatus) bool {
 	there := plan.UnitsIn(in.Stored, unit.Cluster)
 	return slices.ContainsFunc(there, model.UnitStatus.UsesClaim) &&
@@ -97,7 +97,7 @@ func (in Input) isFirstAfterReplacement(unit model.UnitStatus) bool {
 // gridEnds returns the event that says what happens to the objects of a deleted unit.
 func (in Input) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
-	case in.Desired.PlanIn(unit.Cluster).TakesOver(&unit):
+	case in.Desired.PlanIn(unit.Cluster).TakesOverVolume(&unit):
 		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor goes on with claim %s", unit.ID, unit.LiveClaim())
 		e.Type = model.EventNormal
 		return e

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// reachable returns the condition that shows whether the recorded state of the units can be
-// confirmed.
+// reachable returns the condition Reachable, which says whether the clusters answer, so that the recorded state of the
+// units can be confirmed.
 func (o observer) reachable() model.Condition {
 	units := o.wanted
 	if o.Desired.Deleting || o.Desired.Unplanned || o.givenUp() {
@@ -27,7 +27,7 @@ func (o observer) reachable() model.Condition {
 	var silent, unheard []string
 	accepted, confirmed, reason := 0, 0, "ClusterUnreachable"
 	for _, unit := range units {
-		text, answers := o.hears(unit.Cluster)
+		text, answers := o.reachability(unit.Cluster)
 		if unit.CRMID == "" {
 			// The cluster never reported on this unit, so there is nothing to confirm.
 			if !answers && !slices.Contains(unheard, text) {
@@ -36,7 +36,7 @@ func (o observer) reachable() model.Condition {
 			continue
 		}
 		accepted++
-		if o.Site(unit.Cluster).Eviction != "" {
+		if o.Site(unit.Cluster).PodEvictionMessage != "" {
 			reason = model.ReasonPodsEvicted
 		}
 		switch {
@@ -57,19 +57,18 @@ func (o observer) reachable() model.Condition {
 		"%d of %d units confirmed; %s", confirmed, accepted, model.NameList(silent))
 }
 
-// hears reports whether a cluster has been reachable for long enough. If not, text describes its
-// state.
-func (o observer) hears(cluster string) (text string, answers bool) {
+// reachability reports whether a cluster has been reachable for long enough. If not, text describes its state.
+func (o observer) reachability(cluster string) (text string, answers bool) {
 	silent := o.Outage(cluster)
 	switch {
 	case !o.Known(cluster):
 		return cluster + " is not registered", false
 	case silent == nil:
 		return "", true
-	case o.Site(cluster).Eviction != "":
-		return "in " + cluster + ", " + o.Site(cluster).Eviction, false
+	case o.Site(cluster).PodEvictionMessage != "":
+		return "in " + cluster + ", " + o.Site(cluster).PodEvictionMessage, false
 	}
-	return cluster + " " + silent.text(o.CalmPeriod), false
+	return cluster + " " + silent.text(o.StablePeriod), false
 }
 
 // Outage is a period in which a cluster is unreachable. It lasts until the cluster has answered for
@@ -80,13 +79,13 @@ type Outage struct {
 	// Cause is why the cluster was unreachable at that time.
 	Since *time.Time
 	Cause string
-	// Answering is when the cluster started to answer again, by this process's clock, or zero if it
-	// does not answer. Back is the same moment as recorded.
-	Answering time.Time
-	Back      *time.Time
-	// Wavers means that the cluster was lost again soon after it came back. From then on the text
-	// does not change.
-	Wavers bool
+	// AnsweringSince is when the cluster started to answer again, by this process's clock, or zero if it does not
+	// answer. RecordedBackAt is the same moment as the cluster's recorded health has it.
+	AnsweringSince time.Time
+	RecordedBackAt *time.Time
+	// Flapping means that the cluster was lost again soon after it came back. From then on the description of the
+	// outage does not change.
+	Flapping bool
 }
 
 // OutageOf returns the outage of a cluster whose recorded health says that it is unreachable.
@@ -94,15 +93,15 @@ func OutageOf(h model.ClusterHealth) *Outage {
 	return &Outage{Since: h.Since, Cause: h.Message}
 }
 
-// text describes the outage; it follows the cluster's name in a message. calm is how long the
-// cluster must answer.
+// text describes the outage; it follows the cluster's name in a message. calm is how long the cluster must answer
+// before the outage ends.
 func (s *Outage) text(calm time.Duration) string {
 	at := func(t *time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
-	case s.Since != nil && s.Wavers:
-		return fmt.Sprintf("offline at times since %s, confirmed once it has answered for %s", at(s.Since), rollout.Span(calm))
-	case s.Back != nil:
-		return fmt.Sprintf("answers again since %s, confirmed after %s", at(s.Back), rollout.Span(calm))
+	case s.Since != nil && s.Flapping:
+		return fmt.Sprintf("offline at times since %s, confirmed once it has answered for %s", at(s.Since), rollout.FormatDuration(calm))
+	case s.RecordedBackAt != nil:
+		return fmt.Sprintf("answers again since %s, confirmed after %s", at(s.RecordedBackAt), rollout.FormatDuration(calm))
 	}
 	text := "offline"
 	if s.Since != nil {

@@ -12,11 +12,11 @@ import (
 // ExpectsCopies reports whether the data grids of a deployment should have each other's objects.
 func (desired Desired) ExpectsCopies() bool {
 	p := &desired.Plan
-	return len(p.Leaving) > 0 || len(p.Units) > 1 && p.ObjectPlaces(func(string) bool { return true }) > 1
+	return len(p.AwaitingHandover) > 0 || len(p.Units) > 1 && p.MinObjectCopies(func(string) bool { return true }) > 1
 }
 
-// InMemory reports whether a unit holds objects in the memory of a platform's data grid. Only units that
-// have run do, whether or not they are still wanted.
+// InMemory reports whether a unit runs on the real platform and holds objects only in its data grid's memory. That is
+// true only for units that have run, whether or not they are still wanted.
 func (desired *Desired) InMemory(unit model.UnitStatus, of plan.Capabilities) bool {
 	hasRun := unit.Phase == model.UnitRunning || unit.Served
 	return of.Platform && unit.Volume == nil && hasRun && plan.HoldsObjects(desired.Plan, unit, of)
@@ -39,7 +39,9 @@ func (o observer) replicated() []model.Condition {
 	status := before.Status
 	status = cmp.Or(o.Replicated, status)
 	c := verdict(kind, model.ConditionUnknown, "NotVerified", "no data grid has been seen to receive an object from another one yet")
-	blind := slices.IndexFunc(o.Records, func(u model.UnitStatus) bool { return o.inMemory(u) && !o.Capabilities(u.Cluster).Seen() })
+	blind := slices.IndexFunc(o.Records, func(u model.UnitStatus) bool {
+		return o.inMemory(u) && !o.Capabilities(u.Cluster).HasKubernetesAccess()
+	})
 	switch {
 	case status == model.ConditionFalse:
 		c = verdict(kind, status, model.ReasonObjectsNotCopied, "objects are in one place only, because the data grids do not copy them; "+
@@ -49,7 +51,7 @@ func (o observer) replicated() []model.Condition {
 	case status == model.ConditionTrue:
 		c = verdict(kind, status, "ObjectsCopied", "the data grids were seen to copy objects to each other")
 	}
-	if leaving := o.Desired.Plan.Leaving; len(leaving) > 0 {
+	if leaving := o.Desired.Plan.AwaitingHandover; len(leaving) > 0 {
 		waits := fmt.Sprintf("unit %s stays in %s until the data grids in %s have its objects", leaving[0].Unit, leaving[0].Cluster, model.NameList(o.Desired.Selected()))
 		if c.Status == model.ConditionFalse {
 			c.Message = waits + ", but " + c.Message
@@ -60,7 +62,8 @@ func (o observer) replicated() []model.Condition {
 	return []model.Condition{c}
 }
 
-// replicationEvents reports that copying was disproved, or that it works again.
+// replicationEvents returns an event when the data grids are found not to copy objects to each other, and when they
+// copy again.
 func (in Input) replicationEvents(observed model.DeploymentObserved) []model.Event {
 	next := model.Deployment{DeploymentObserved: observed}
 	switch before, now := in.Deployment.Replicated(), next.Replicated(); {

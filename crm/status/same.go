@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// SameObserved compares the fields that the dispatcher writes. The deletion mark belongs to the
-// store.
+// SameObserved compares the status fields that the dispatcher writes. It ignores the deletion timestamp, which the
+// store writes.
 func SameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&

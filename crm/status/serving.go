@@ -29,14 +29,14 @@ func (o observer) ready() model.Condition {
 			running++
 		}
 	}
-	total := len(o.Desired.Plan.Units) + len(o.Desired.Plan.Missing()) - len(behind)
+	total := len(o.Desired.Plan.Units) + len(o.Desired.Plan.MissingTargets()) - len(behind)
 	if running < total {
 		return verdict(kind, model.ConditionFalse, "UnitsNotRunning", "%s", o.withServing(fmt.Sprintf("%d of %d units run", running, total)))
 	}
 	return verdict(kind, model.ConditionTrue, "Running", "%d of %d units run", running, total)
 }
 
-// leftBehind returns the clusters that a complete rollout did not wait for, and that still lack it.
+// leftBehind returns the clusters that a complete rollout did not wait for, and that still lack its revision.
 func (o observer) leftBehind() []string {
 	if o.Progress.Phase != model.RolloutComplete {
 		return nil
@@ -85,7 +85,7 @@ func (o observer) condition() model.DeploymentCondition {
 		return model.DeploymentDeleted
 	case o.Desired.Unplanned:
 		return o.unplannedCondition()
-	case len(o.Desired.Plan.Missing()) > 0:
+	case len(o.Desired.Plan.MissingTargets()) > 0:
 		return model.DeploymentDown
 	}
 	replaced := map[string]string{}
@@ -148,12 +148,12 @@ func isDownIn(records []model.UnitStatus, cluster string) bool {
 	return !runsIn(records, cluster) && slices.ContainsFunc(plan.UnitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
 }
 
-// unplannedCondition returns the status while there is no plan. Nothing changes then, so it
-// describes the existing places. A deployment that runs in all of them is not DOWN; it is RUNNING
-// if the units match this generation.
+// unplannedCondition returns the status while the deployment has no plan. Nothing changes then, so the status describes
+// the clusters in which the deployment is already placed. A deployment that runs in all of them is not DOWN; it is
+// RUNNING if the units match this generation.
 func (o observer) unplannedCondition() model.DeploymentCondition {
 	down := model.DeploymentDown
-	if o.Desired.Awaits() {
+	if o.Desired.AwaitsProbes() {
 		down = model.DeploymentPending
 	}
 	unserved := func(p model.PlacedCluster) bool { return !o.serves(p.Cluster, p.Replaces) }

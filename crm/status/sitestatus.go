@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// countSites replaces the parts of a status that list clusters, or that one site would decide for all.
+// countSites adapts the status of a deployment that runs at every site. It replaces the lists of clusters with counts,
+// and recomputes the conditions that a single site would otherwise decide for all.
 func (o observer) countSites(observed *model.DeploymentObserved) {
 	clusters := o.Desired.Selected()
 	for _, u := range o.Records {
@@ -22,7 +23,7 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	var serves, down bool
 	for _, cluster := range slices.Compact(clusters) {
 		state, why := o.siteState(cluster)
-		if eviction := o.Site(cluster).Eviction; eviction != "" && !o.Desired.Deleting {
+		if eviction := o.Site(cluster).PodEvictionMessage; eviction != "" && !o.Desired.Deleting {
 			state, why = model.SiteFailing, eviction
 		}
 		broke := state == model.SiteFailing && o.failsToRun(cluster)
@@ -69,24 +70,24 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	}
 }
 
-// siteState returns the state of a site. why is empty unless the site belongs among the worst.
+// siteState returns the state of a site. why is empty unless the site should be listed in model.SiteCounts.Worst.
 func (o observer) siteState(cluster string) (state model.SiteState, why string) {
 	p, there := &o.Desired.Plan, plan.UnitsIn(o.Records, cluster)
 	planned := p.UnitIn(cluster)
 	hold := o.Holds[cluster]
-	_, atStake := p.StakeIn(cluster)
+	_, atStake := p.UnitAtStakeIn(cluster)
 	at := slices.IndexFunc(there, func(u model.UnitStatus) bool {
 		return planned != nil && u.ID == planned.ID && u.Content() == planned.Content()
 	})
 	failing := slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning && u.Verdict().Fails() })
 	switch {
 	case o.isOffline(cluster):
-		return model.SiteOffline, cmp.Or(o.Outage(cluster), &Outage{}).text(o.CalmPeriod)
+		return model.SiteOffline, cmp.Or(o.Outage(cluster), &Outage{}).text(o.StablePeriod)
 	case o.Desired.Deleting:
 		return model.SiteChanging, ""
 	case failing >= 0:
 		return o.unitState(there[failing], there)
-	case planned == nil && !o.Desired.Unplanned && len(p.Stakes) == 0:
+	case planned == nil && !o.Desired.Unplanned && len(p.UnitsAtStake) == 0:
 		return model.SiteWaiting, ""
 	case planned == nil && !o.Desired.Unplanned:
 		return model.SiteHeld, "it no longer matches, and its unit stays until a user allows the loss of objects"
@@ -101,45 +102,45 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	case len(there) == 0:
 		return model.SiteWaiting, cmp.Or(hold.Text, "it gets its unit when the rollout goes on")
 	}
-	// Only other units are there.
+	// The site has units, but not the planned one.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
 	state, why = o.unitState(old, nil)
 	if state != model.SiteFailing && old.Setback.At != 0 && slices.Contains(o.Progress.UnpreparedClusters(), cluster) {
 		return model.SiteWaiting, rollout.SetbackText(old.Setback)
 	}
 	if state == model.SiteRunning && !o.Desired.Unplanned {
-		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesBehind() {
+		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesClusterBehind() {
 			why = hold.Text
 		}
 	}
 	return state, why
 }
 
-// isClosed reports whether a hold is that of a window, or of a preparation that has failed or is late. A complete rollout does not wait
-// for such a site.
+// isClosed reports whether a site waits because of its window, or because its preparation has failed or is late. A
+// complete rollout does not wait for such a site.
 func isClosed(hold rollout.Hold) bool {
-	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.LeavesBehind()
+	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.LeavesClusterBehind()
 }
 
-// unitState is siteState for a site that answers, by one of its units.
+// unitState derives the state of a reachable site from one of its units. there holds all units of the site.
 func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model.SiteState, string) {
 	switch v := u.Verdict(); {
 	case u.Reason == model.ReasonObjectsAtStake:
 		return model.SiteHeld, u.Message
 	case v.Fails():
 		return model.SiteFailing, v.Text()
-	case u.Phase == model.UnitRunning && u.Runs == "" && !o.Desired.Plan.OldAnswers(u, there):
+	case u.Phase == model.UnitRunning && u.Runs == "" && !o.Desired.Plan.OldVersionMayAnswer(u, there):
 		return model.SiteRunning, ""
 	}
 	return model.SiteChanging, ""
 }
 
-// failsToRun reports whether a failing site counts against the deployment's condition. Programs wait for that, so it is
-// only about the start of units and the rollout's check.
+// failsToRun reports whether a failing site counts against the deployment's condition. Programs wait for that
+// condition, so only units that do not run, or that fail the rollout's check, count.
 func (o observer) failsToRun(cluster string) bool {
 	there := plan.UnitsIn(o.Records, cluster)
 	isFull := slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Fullness() != "" })
-	if isFull || o.isOffline(cluster) || plan.IsUntried(o.Records, cluster) {
+	if isFull || o.isOffline(cluster) || plan.NeverRanIn(o.Records, cluster) {
 		return false
 	}
 	return slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Phase != model.UnitRunning || u.FailsCheck })
@@ -149,21 +150,21 @@ func (in Input) isOffline(cluster string) bool {
 	return in.Site(cluster).Link == rollout.Offline
 }
 
-// siteSelection returns the value of SiteSelection. It stays while a change is held, so that the next plan
-// still knows that the deployment removes the sites.
+// siteSelection returns the value of the status field SiteSelection. The old value stays while a change waits for
+// permission to lose objects, so that the next plan still knows that the change removes sites.
 func (o observer) siteSelection() string {
 	p, before := &o.Desired.Plan, o.Deployment.SiteSelection
 	switch {
-	case o.Desired.Deleting, o.Desired.Unplanned, !p.Everywhere() && len(p.Stakes) > 0:
+	case o.Desired.Deleting, o.Desired.Unplanned, !p.Everywhere() && len(p.UnitsAtStake) > 0:
 		return before
-	case p.Everywhere() && (p.HoldsAll() || o.givenUp()):
+	case p.Everywhere() && (p.BlocksAllNewUnits() || o.givenUp()):
 		return cmp.Or(before, "none")
 	}
-	return p.Selection
+	return p.SiteSelection
 }
 
-// fewerEvents keeps the events of many sites from pushing all others out of the store. After the first few, the events
-// about units become one for each reason, which names the sites.
+// fewerEvents keeps the events of many sites from pushing all other events out of the store. It keeps the first few
+// events about units, and merges the rest into one event for each reason, which names the sites.
 func fewerEvents(events []model.Event) []model.Event {
 	var kept, merged []model.Event
 	sites := map[string][]string{} // by reason

@@ -51,7 +51,8 @@ func Observe(in Input) model.DeploymentObserved {
 	return observed
 }
 
-// transitionTime keeps the time of a condition whose status did not change.
+// transitionTime returns the LastTransitionTime for a condition: the old time if its status did not change, and
+// otherwise now.
 func transitionTime(old []model.Condition, c model.Condition, now time.Time) time.Time {
 	for _, before := range old {
 		if before.Type == c.Type && before.Status == c.Status {
@@ -91,14 +92,14 @@ func (o observer) planned() model.Condition {
 		return verdict(kind, model.ConditionFalse, o.Desired.PlanErr.Reason, "%s", o.Desired.PlanErr.Message)
 	case len(p.UnknownEnvs) > 0:
 		return verdict(kind, model.ConditionFalse, plan.ReasonUnknownEnvironment, "%s", unknownMessage(p.UnknownEnvs))
-	case p.NoAccess != "":
-		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", p.NoAccess)
+	case p.BlockedReason != "":
+		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", p.BlockedReason)
 	case p.Shortfall != "" && len(o.Desired.Unprobed) > 0:
-		return verdict(kind, model.ConditionFalse, model.ReasonAwaitingProbes, "%s; %s", p.Shortfall, AwaitingText(o.Desired.Unprobed))
+		return verdict(kind, model.ConditionFalse, model.ReasonAwaitingProbes, "%s; %s", p.Shortfall, AwaitingProbesText(o.Desired.Unprobed))
 	case p.Shortfall != "":
 		return verdict(kind, model.ConditionFalse, plan.ReasonNoFit, "%s", p.Shortfall)
 	case len(p.Stranded)+len(o.Desired.Stuck) > 0:
-		return verdict(kind, model.ConditionTrue, model.ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.Desired.Staying()))
+		return verdict(kind, model.ConditionTrue, model.ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.Desired.StrandedClusters()))
 	}
 	clusters, each := o.Desired.Selected(), "each of "
 	if len(clusters) == 1 {
@@ -163,8 +164,8 @@ func (o observer) progressing() model.Condition {
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
 	case o.Desired.Unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
-	case o.Desired.Plan.ChangeWaits():
-		return verdict(kind, model.ConditionFalse, model.ReasonObjectsAtStake, "the change waits: %s", o.Desired.Plan.StakesText())
+	case o.Desired.Plan.ChangeWouldLoseObjects():
+		return verdict(kind, model.ConditionFalse, model.ReasonObjectsAtStake, "the change waits: %s", o.Desired.Plan.ObjectLossText())
 	case o.Progress.Phase == model.RolloutPaused && o.Progress.Cause == model.CauseAccess:
 		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.Progress.Text())
 	}
@@ -172,14 +173,14 @@ func (o observer) progressing() model.Condition {
 	case model.RolloutComplete:
 		text := o.Deployment.RevisionText(o.Progress.Revision) + " is rolled out"
 		if o.Progress.Text() != "" {
-			text += "; " + o.Progress.Text() + o.hurdle()
+			text += "; " + o.Progress.Text() + o.unitMessage()
 		}
-		for _, unit := range o.Desired.Plan.Leaving {
+		for _, unit := range o.Desired.Plan.AwaitingHandover {
 			text += fmt.Sprintf("; unit %s stays in %s until others have its objects", unit.Unit, unit.Cluster)
 		}
 		return verdict(kind, model.ConditionTrue, "Complete", "%s", text)
 	case model.RolloutProgressing:
-		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.Progress.Text()+o.hurdle())
+		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.Progress.Text()+o.unitMessage())
 	}
 	reason := string(o.Progress.Phase)
 	if o.Progress.Phase == model.RolloutPaused && o.Progress.Reason != model.RolloutHeld {
@@ -188,9 +189,10 @@ func (o observer) progressing() model.Condition {
 	return verdict(kind, model.ConditionFalse, reason, "%s", o.Progress.Text())
 }
 
-// hurdle returns a cluster's recorded message about a unit in transition. The live message may
-// change constantly, and must not cause a write each time.
-func (o observer) hurdle() string {
+// unitMessage returns the recorded message of the first unit that is starting or down, as a suffix for a condition's
+// message. It does not use the cluster's live message, which may change constantly and must not cause a write each
+// time.
+func (o observer) unitMessage() string {
 	for _, unit := range o.wanted {
 		switch {
 		case unit.Phase != model.UnitDeploying && unit.Phase != model.UnitDown, unit.Message == "", unit.Runs != "":
@@ -201,7 +203,8 @@ func (o observer) hurdle() string {
 	return ""
 }
 
-// summary returns the status that existing clients read. apart means that the data grids do not copy.
+// summary returns the status that existing clients read. apart means that the data grids do not copy objects to each
+// other.
 func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 	selected := o.Desired.Selected()
 	if o.Desired.Deleting || o.Desired.Unplanned || o.givenUp() {
@@ -220,14 +223,14 @@ func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 	if apart {
 		s.ObjectPlaces, s.AchievedQuorumAvailability = min(s.ObjectPlaces, 1), nil
 	}
-	if len(o.Desired.Plan.Stakes) > 0 {
+	if len(o.Desired.Plan.UnitsAtStake) > 0 {
 		s.HeldIn = plan.ClustersOf(slices.DeleteFunc(slices.Clone(o.Records), func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting }))
 	}
 	return s
 }
 
-// objectPlaces returns how many places hold objects that are lost if a pod stops, or 0 if there are
-// no such objects. It is unknown whether a data grid in an unreachable cluster still has them.
+// objectPlaces returns how many clusters hold the deployment's in-memory objects, or 0 if it has no such objects. An
+// unreachable cluster is not counted, because its data grid may no longer have them.
 func (o observer) objectPlaces() uint32 {
 	if o.Capabilities == nil {
 		return 0
@@ -246,7 +249,7 @@ func (o observer) objectPlaces() uint32 {
 			holds[place.Cluster] = true // it inherits the data grid node of the place that it replaces
 		}
 	}
-	return o.Desired.Plan.ObjectPlaces(func(cluster string) bool { return holds[cluster] })
+	return o.Desired.Plan.MinObjectCopies(func(cluster string) bool { return holds[cluster] })
 }
 
 // availability returns the availability that the plan achieves. Small changes are ignored, or every
@@ -268,7 +271,7 @@ func (o observer) availability() *float64 {
 // lastError returns the first problem, checking the plan, the units and the rollout in this order.
 func (o observer) lastError() string {
 	if !o.Desired.Deleting {
-		if o.Desired.PlanErr != nil && !o.Desired.Awaits() {
+		if o.Desired.PlanErr != nil && !o.Desired.AwaitsProbes() {
 			return o.Desired.PlanErr.Message
 		}
 		if len(o.Desired.Plan.UnknownEnvs) > 0 {

@@ -8,10 +8,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Each trouble of a deployment at a site begins and ends with an event that names the site. The events follow from the
-// same fields of the records as the site's state does (model.WorstTrouble).
+// When a deployment begins or ceases to have a problem at a site, an event names that site. These events are computed
+// from the same fields of the unit records as the site's state is (see model.WorstTrouble).
 
-// troubleEvents returns the events about Trouble and WentBack. told are those that may already say why a trouble begins.
+// troubleEvents returns events for changes of the unit records' fields Trouble (the deployment does not work at the
+// site) and WentBack (the site came back with an older unit). told are the events so far; a new problem that one of
+// them already explains gets no second event.
 func (in Input) troubleEvents(told []model.Event) (events []model.Event) {
 	for i := range in.Records {
 		u := &in.Records[i]
@@ -37,7 +39,8 @@ func (in Input) troubleEvents(told []model.Event) (events []model.Event) {
 	return events
 }
 
-// recovery returns the end of a trouble at one site. It names the sites that still have that trouble.
+// recovery returns the event that says that a problem has ended at one site. The event names the sites that still have
+// that problem.
 func (in Input) recovery(u *model.UnitStatus, reason, text string, trouble func(*model.UnitStatus) string) model.Event {
 	var others []string
 	for i := range in.Records {
@@ -53,8 +56,8 @@ func (in Input) recovery(u *model.UnitStatus, reason, text string, trouble func(
 	return e
 }
 
-// backupEvents returns events when backups begin to fail, become overdue, or work again. Those about single clusters
-// take the place of that about the deployment.
+// backupEvents returns events when backups begin to fail, become overdue, or work again. If there are events about
+// single clusters, the matching event about the whole deployment is left out.
 func (in Input) backupEvents() (events []model.Event) {
 	fails := func(u model.UnitStatus) bool { return u.BackupFailure != "" }
 	for i := range in.Records {
@@ -78,8 +81,9 @@ func (in Input) backupEvents() (events []model.Event) {
 	return events
 }
 
-// turnEvents returns the events about the sites that get a revision, and about the clusters that were not prepared in time.
-func (in Input) turnEvents(now *model.RolloutStatus) (events []model.Event) {
+// waveEvents returns the events about the sites that begin to get a revision, and about the clusters that were not
+// prepared in time.
+func (in Input) waveEvents(now *model.RolloutStatus) (events []model.Event) {
 	add := func(e model.Event, clusters []string) {
 		e.Group = now.Group
 		events = append(events, e.In(clusters))

@@ -6,9 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Of maps the condition that a CRM reports for a unit to the unit's phase. It returns "" if
-// the condition is inconclusive or the unit is gone; see Gone.
-func Of(condition string) model.UnitPhase {
+// FromCondition maps the condition that a CRM reports for a unit to the unit's phase. It returns "" if the condition is
+// inconclusive or the unit is gone; see Gone.
+func FromCondition(condition string) model.UnitPhase {
 	switch strings.ToLower(condition) {
 	case "running", "scaling":
 		return model.UnitRunning

@@ -19,7 +19,7 @@ func TestOf(t *testing.T) {
 		"Unknown": {}, "": {}, "running well": {},
 	}
 	for condition, want := range cases {
-		if got := Of(condition); got != want.phase {
+		if got := FromCondition(condition); got != want.phase {
 			t.Errorf("Of(%q): got %q, want %q", condition, got, want.phase)
 		}
 		if got := Gone(condition); got != want.gone {

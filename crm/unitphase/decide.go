@@ -8,42 +8,46 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Verdict is the phase of a unit, with what else its record keeps.
+// Verdict is the result of Decide: the phase of a unit, and the other findings that go into its record.
 type Verdict struct {
-	// Phase is empty if the CRM's word is inconclusive.
+	// Phase is empty if the CRM's report is inconclusive.
 	Phase model.UnitPhase
 	kube.Trouble
-	// Echo means that the message only repeats the CRM's condition.
-	Echo bool
-	// Stuck: a pod can't start without help. OldPods: a stopping pod of other content may still answer.
-	// Differs: somebody has changed the unit or its claim.
+	// MessageRepeatsCondition means that the message only repeats the CRM's condition.
+	MessageRepeatsCondition bool
+	// Stuck means that a pod cannot start without help. OldPods means that a terminating pod of an earlier version may
+	// still answer calls. Differs means that somebody else has changed the unit or its claim in Kubernetes.
 	Stuck, OldPods, Differs bool
-	// Process identifies the process of the data grid, if it has passed its checks. ShardType is that of
-	// the unit's ClassRuntime.
+	// Process identifies the data grid's process, if that process has passed its checks. ShardType is the shard type in
+	// the unit's ClassRuntime resource.
 	Process, ShardType string
-	// Generation is that of the ClassRuntime, or 0.
+	// Generation is the generation of the unit's ClassRuntime resource, or 0.
 	Generation int64
-	// Claim is the claim of that process, or "". VolumeID is the id that its guard has found there, or "".
+	// Claim is the claim that the data grid's process uses, or "". VolumeID is the id that the guard has found on that
+	// claim, or "".
 	Claim, VolumeID string
-	// Images are those in the pod of that process.
+	// Images are the container images in the data grid's pod.
 	Images model.UnitImages
-	// Disk is nil if the facts say nothing about the volume.
+	// Disk is the state of the unit's volume. It is nil if the facts say nothing about the volume.
 	Disk *model.UnitDisk
-	// NoVolume is why the cluster provides no volume, or "". ClaimIsSlow means that it may still bind the claim.
+	// NoVolume is why the cluster provides no volume, or "". ClaimIsSlow means that the cluster may still bind the
+	// claim.
 	NoVolume    string
 	ClaimIsSlow bool
-	// Modules is the verdict on the modules. The zero value leaves the recorded one as it is. Replaced means
-	// that the data grid's pod was just deleted, so that the next one loads them.
-	Modules  model.UnitModules
-	Replaced bool
-	// AtRest means that the unit runs, and that only a change of its pods or Deployments can alter the verdict.
-	AtRest bool
+	// Modules says whether the data grid has loaded its WebAssembly modules. The zero value leaves the recorded value
+	// as it is. GridPodReplaced means that the data grid's pod was just deleted, so that the next pod tries to load the
+	// modules again.
+	Modules         model.UnitModules
+	GridPodReplaced bool
+	// Stable means that the unit runs, and that only a change of its pods or its Kubernetes Deployments can alter the
+	// verdict.
+	Stable bool
 }
 
 // Decide turns the facts of a unit into its phase.
 func Decide(f Facts) Verdict {
 	modules, aboutProcess := f.moduleVerdict()
-	v := Verdict{Modules: modules, Replaced: f.Needs(ReplaceGrid), Generation: f.Pods.Generation}
+	v := Verdict{Modules: modules, GridPodReplaced: f.Needs(ReplaceGrid), Generation: f.Pods.Generation}
 	v.Phase, v.Trouble = f.phase(modules, aboutProcess)
 	if f.Report == nil && f.Record.Volume != nil {
 		v.Disk = new(f.disk())
@@ -51,7 +55,7 @@ func Decide(f Facts) Verdict {
 			v.Disk.GridHangs = f.Record.Disk.GridHangs
 		}
 	}
-	v.Echo = f.Report != nil && strings.EqualFold(v.Message, f.Report.Condition)
+	v.MessageRepeatsCondition = f.Report != nil && strings.EqualFold(v.Message, f.Report.Condition)
 	for _, obstacle := range []*kube.Error{f.VolumeObstacle, f.GridObstacle} {
 		if obstacle != nil && errors.Is(obstacle, kube.ErrNoVolume) {
 			v.NoVolume, v.ClaimIsSlow = obstacle.Message, obstacle == f.VolumeObstacle
@@ -60,14 +64,14 @@ func Decide(f Facts) Verdict {
 	if p := &f.Pods; !f.handedOver() && f.VolumeObstacle == nil && (f.GridObstacle == nil || f.gridUnchecked()) {
 		v.Process, v.Claim, v.ShardType, v.OldPods = f.Process(), p.Grid.Claim, p.ShardType, p.OldPods
 		v.VolumeID, v.Images = f.VolumeID, p.Images
-		v.Differs = p.Differs || f.ClaimDiffers && f.isWanted()
-		v.Stuck = v.Phase == model.UnitDeploying && p.Message != "" && (p.Held || !p.Missing && !(p.Protected && p.Ready && f.current()))
+		v.Differs = p.NeedsChange || f.ClaimDiffers && f.isWanted()
+		v.Stuck = v.Phase == model.UnitDeploying && p.Message != "" && (p.GridNotStarted || !p.PartsMissing && !(p.Protected && p.Ready && f.current()))
 	}
 	return v
 }
 
-// phase is the table of crm/dispatch/DESIGN.md: the first case that holds decides. aboutProcess means that
-// the verdict on the modules is about the process that runs now.
+// phase implements the table of phases in crm/dispatch/DESIGN.md: the first case that matches decides. aboutProcess
+// means that modules describes the data grid's current process, not an earlier one.
 func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitPhase, kube.Trouble) {
 	const down, deploying, running = model.UnitDown, model.UnitDeploying, model.UnitRunning
 	p := &f.Pods
@@ -77,8 +81,9 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	case f.gridFails():
 		return down, f.volumeTrouble(f.GridObstacle)
 	case modules.State == model.ModulesFailed:
-		failed := kube.Trouble{Reason: model.ReasonModuleFailed, Message: modules.Message, Whole: true}
-		// The unit stays down until its next process has a verdict, or its alarm would end with every retry.
+		failed := kube.Trouble{Reason: model.ReasonModuleFailed, Message: modules.Message, NoTruncate: true}
+		// The unit stays down until its next process has loaded the modules or failed too. Otherwise every retry would
+		// end the alarm.
 		if _, now := f.phase(model.UnitModules{}, false); !aboutProcess && now.Message != "" {
 			failed.Message = now.Message + "; before that, " + failed.Message
 		}
@@ -99,11 +104,11 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 		return deploying, troubleOf(model.ReasonAwaitingAccess)
 	case f.Report != nil && f.reported() != running:
 		return f.reported(), kube.Trouble{Message: f.Report.Message}
-	case f.Report != nil, f.servesOn(), p.Protected && p.Ready && f.current() && !p.Held && !p.Missing:
-		return running, f.reservation(modules, aboutProcess)
-	case p.Held && p.Message == "":
+	case f.Report != nil, f.servesOn(), p.Protected && p.Ready && f.current() && !p.GridNotStarted && !p.PartsMissing:
+		return running, f.runningNote(modules, aboutProcess)
+	case p.GridNotStarted && p.Message == "":
 		return deploying, troubleOf(model.ReasonAwaitingFunctions)
-	case p.Missing && !p.Held:
+	case p.PartsMissing && !p.GridNotStarted:
 		return deploying, kube.Trouble{Reason: model.ReasonRecreating, Message: "parts of it were missing and are being recreated"}
 	case !p.Protected && p.Message == "":
 		return deploying, kube.Trouble{Reason: model.ReasonProtecting, Message: "its data grid is being protected from restarts"}
@@ -111,8 +116,8 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	return deploying, p.Trouble
 }
 
-// reservation returns what there is to say about a unit that runs.
-func (f *Facts) reservation(modules model.UnitModules, aboutProcess bool) kube.Trouble {
+// runningNote returns the warning or the message, if any, for a unit that runs.
+func (f *Facts) runningNote(modules model.UnitModules, aboutProcess bool) kube.Trouble {
 	switch {
 	case f.Pods.Grid.OutOfMemory != "":
 		return kube.Trouble{Reason: model.ReasonOutOfMemory, Message: f.Pods.Grid.OutOfMemory}
@@ -142,23 +147,23 @@ func (f *Facts) lacksCPULimit() bool {
 	if f.Report != nil {
 		return f.NoAccess && settings.CPULimitIsDefault
 	}
-	return f.Pods.Grid.MayExceed(*settings.CPULimit)
+	return f.Pods.Grid.MayExceedCPU(*settings.CPULimit)
 }
 
 func troubleOf(reason string) kube.Trouble {
 	return kube.Trouble{Reason: reason, Message: model.UnitMessage(reason)}
 }
 
-// volumeTrouble describes an obstacle that does not pass by itself.
+// volumeTrouble converts a permanent error of the volume or the data grid into a reason and a message.
 func (f *Facts) volumeTrouble(obstacle *kube.Error) kube.Trouble {
 	t := kube.Trouble{Reason: model.ReasonVolumeUnusable, Message: obstacle.Message}
 	switch {
 	case errors.Is(obstacle, kube.ErrNoVolume):
 		t.Reason = model.ReasonNoVolume
-	case errors.Is(obstacle, kube.ErrUnchecked):
+	case errors.Is(obstacle, kube.ErrGridUnreachable):
 		t.Reason = model.ReasonNotVerified
-	case errors.Is(obstacle, kube.ErrDamaged):
-		t.Reason, t.Whole = model.ReasonShardDamaged, true
+	case errors.Is(obstacle, kube.ErrShardDamaged):
+		t.Reason, t.NoTruncate = model.ReasonShardDamaged, true
 		t.Message += ". A restart does not help. A restore keeps the damaged claim, which holds the writes since the backup: " + f.Record.RestoreCommand()
 	}
 	return t

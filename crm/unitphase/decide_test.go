@@ -16,7 +16,7 @@ func well() Facts {
 	return Facts{
 		Question: Question{Wanted: model.DeploymentUnit{ID: "u"}, Record: model.UnitStatus{Phase: model.UnitDeploying}},
 		Pods: kube.State{
-			Found: true, Protected: true, Current: true, Carried: true, Ready: true,
+			Found: true, Protected: true, UpToDate: true, SpecApplied: true, Ready: true,
 			Grid: kube.Grid{Pod: "p", Started: time.Unix(1, 0), Ready: true},
 		},
 	}
@@ -27,7 +27,7 @@ type change = func(*Facts)
 func obstacle(kind error) *kube.Error { return &kube.Error{Kind: kind, Message: "some words"} }
 
 func modulesAre(state model.ModulesState) change {
-	return func(f *Facts) { f.Pods.Modules, f.Modules.State, f.Modules.Message = true, state, "some words" }
+	return func(f *Facts) { f.Pods.HasModules, f.Modules.State, f.Modules.Message = true, state, "some words" }
 }
 
 func crmSays(condition string) change {
@@ -35,11 +35,11 @@ func crmSays(condition string) change {
 }
 
 func unchecked(f *Facts) {
-	f.GridObstacle = &kube.Error{Kind: kube.ErrInvalid, Message: "some words", Err: kube.ErrUnchecked}
+	f.GridObstacle = &kube.Error{Kind: kube.ErrInvalid, Message: "some words", Err: kube.ErrGridUnreachable}
 }
 
 func crashes(f *Facts) {
-	f.Pods.Current, f.Pods.Trouble = false, kube.Trouble{Reason: model.ReasonContainerFails, Message: "some words"}
+	f.Pods.UpToDate, f.Pods.Trouble = false, kube.Trouble{Reason: model.ReasonContainerFails, Message: "some words"}
 }
 
 // rows is the table "Phases from facts" of crm/dispatch/DESIGN.md, in its order.
@@ -51,7 +51,7 @@ var rows = []struct {
 	{"Another unit's data grid has taken the volume.", "DEPLOYING", "HandedOver", []change{func(f *Facts) { f.VolumeTaken, f.Pods.Grid.Ready = true, false }}},
 	{"The data grid does not write to disk.", "DOWN", "NoVolume", []change{func(f *Facts) { f.GridObstacle = obstacle(kube.ErrNoVolume) }}},
 	{"No port-forward reaches the first data grid on a volume.", "DOWN", "NotVerified", []change{unchecked}},
-	{"The data grid refuses the files of a shard.", "DOWN", "ShardDamaged", []change{func(f *Facts) { f.GridObstacle = &kube.Error{Kind: kube.ErrInvalid, Err: kube.ErrDamaged} }}},
+	{"The data grid refuses the files of a shard.", "DOWN", "ShardDamaged", []change{func(f *Facts) { f.GridObstacle = &kube.Error{Kind: kube.ErrInvalid, Err: kube.ErrShardDamaged} }}},
 	{"A module failed to load, and no later process has a verdict.", "DOWN", "ModuleFailed", []change{modulesAre(model.ModulesFailed)}},
 	{"The claim is deleted, or its machine is lost.", "DOWN", "VolumeUnusable", []change{func(f *Facts) { f.VolumeObstacle = obstacle(kube.ErrInvalid) }}},
 	{"Some part has no ready pod, and Kubernetes says why.", "DOWN", "ContainerFails", []change{crashes, func(f *Facts) { f.Pods.Ready = false }}},
@@ -65,11 +65,11 @@ var rows = []struct {
 	{"No port-forward reaches a later data grid on a volume.", "RUNNING", "NotVerified", []change{unchecked, func(f *Facts) { f.Record.Served = true }}},
 	{"It ran, and is only being protected or scaled.", "RUNNING", "", []change{func(f *Facts) { f.Record.Phase, f.Pods.Protected = model.UnitRunning, false }}},
 	{"All pods are ready, and have the desired content.", "RUNNING", "", nil},
-	{"The data grid waits for the functions.", "DEPLOYING", "AwaitingFunctions", []change{func(f *Facts) { f.Pods.Held = true }}},
-	{"A Deployment of the unit is missing.", "DEPLOYING", "Recreating", []change{func(f *Facts) { f.Pods.Missing = true }}},
+	{"The data grid waits for the functions.", "DEPLOYING", "AwaitingFunctions", []change{func(f *Facts) { f.Pods.GridNotStarted = true }}},
+	{"A Deployment of the unit is missing.", "DEPLOYING", "Recreating", []change{func(f *Facts) { f.Pods.PartsMissing = true }}},
 	{"The data grid is not protected from restarts yet.", "DEPLOYING", "Protecting", []change{func(f *Facts) { f.Pods.Protected = false }}},
 	{"Old pods serve, and Kubernetes says why new ones don't.", "DEPLOYING", "ContainerFails", []change{crashes}},
-	{"Pods are starting.", "DEPLOYING", "", []change{func(f *Facts) { f.Pods.Current = false }}},
+	{"Pods are starting.", "DEPLOYING", "", []change{func(f *Facts) { f.Pods.UpToDate = false }}},
 }
 
 func factsOf(changes ...change) Facts {
@@ -112,7 +112,7 @@ func TestPreparedUnitKeepsWaitingForAccess(t *testing.T) {
 func TestFailedModulesOutlastTheirProcess(t *testing.T) {
 	t.Parallel()
 	f := factsOf(crashes, func(f *Facts) {
-		f.Pods.Modules, f.Pods.Ready, f.Pods.Grid = true, false, kube.Grid{}
+		f.Pods.HasModules, f.Pods.Ready, f.Pods.Grid = true, false, kube.Grid{}
 		f.Record.Modules = model.UnitModules{State: model.ModulesFailed, Message: "it failed", DeadMethods: "all", GridPod: "old/0"}
 	})
 	if got := Decide(f); got.Phase != model.UnitDown || got.Reason != model.ReasonModuleFailed || got.Message != "some words; before that, it failed" {
@@ -129,14 +129,14 @@ func TestNeeds(t *testing.T) {
 	}{
 		"all is well":                {nil, nil},
 		"only the CRM is asked":      {[]change{crmSays("Running")}, nil},
-		"held, on a volume":          {[]change{onVolume, func(f *Facts) { f.Pods.Held, f.Pods.Protected, f.Pods.Grid = true, false, kube.Grid{} }}, []Step{Begin}},
+		"held, on a volume":          {[]change{onVolume, func(f *Facts) { f.Pods.GridNotStarted, f.Pods.Protected, f.Pods.Grid = true, false, kube.Grid{} }}, []Step{Begin}},
 		"waits for the volume":       {[]change{onVolume, func(f *Facts) { f.Pods.Grid = kube.Grid{Pod: "p"} }}, []Step{TakeVolume}},
-		"a new process with modules": {[]change{onVolume, func(f *Facts) { f.Pods.Modules = true }}, []Step{VerifyGrid, VerifyModules}},
+		"a new process with modules": {[]change{onVolume, func(f *Facts) { f.Pods.HasModules = true }}, []Step{VerifyGrid, VerifyModules}},
 		"a process that was checked": {[]change{onVolume, func(f *Facts) { f.Record.GridPod = "p/0" }}, nil},
-		"handed over":                {[]change{onVolume, func(f *Facts) { f.VolumeTaken, f.Pods.Grid, f.Pods.Missing = true, kube.Grid{}, true }}, nil},
+		"handed over":                {[]change{onVolume, func(f *Facts) { f.VolumeTaken, f.Pods.Grid, f.Pods.PartsMissing = true, kube.Grid{}, true }}, nil},
 	} {
 		f, got := factsOf(c.given...), []Step(nil)
-		for step := range Steps {
+		for step := range StepCount {
 			if f.Needs(step) {
 				got = append(got, step)
 			}

@@ -2,8 +2,9 @@ package unitphase
 
 import "github.com/oprc/oprc-pm/model"
 
-// disk returns what to record about the unit's volume. A full volume concerns only the process that has seen it, and
-// the next process may find another disk, without the publications.
+// disk returns what to record about the unit's volume. When the data grid has a new process, the facts about the old
+// process are cleared: a full volume concerns only the process that saw it, and the new process may find another disk,
+// without the publications.
 func (f *Facts) disk() model.UnitDisk {
 	grid, recorded := &f.Pods.Grid, f.Record.Disk
 	if grid.Process() != f.Record.GridPod {
@@ -17,12 +18,13 @@ func (f *Facts) disk() model.UnitDisk {
 		if reported.Full != "" {
 			reported.Backup = recorded.Backup
 		}
-		// The guard can't tell a hang from a start: a data grid with one thread answers nothing while it compiles.
+		// The guard cannot tell a hang from a start, because a data grid with one thread answers nothing while it
+		// compiles modules. So a hang counts only after the process has been seen running.
 		hasStarted := f.Record.Phase == model.UnitRunning && grid.Process() == f.Record.GridPod
 		reported.GridHangs = reported.GridHangs && hasStarted
 		return reported
-	case grid.Guard.Dropped != "":
-		return model.UnitDisk{Reason: model.ReasonGuardDropped, Message: grid.Guard.Dropped}
+	case grid.Guard.DropReason != "":
+		return model.UnitDisk{Reason: model.ReasonGuardDropped, Message: grid.Guard.DropReason}
 	case !grid.Guard.Exists:
 		return model.UnitDisk{}
 	case recorded.Sync == model.SyncAlways && grid.Process() == f.Record.GridPod:

@@ -1,5 +1,5 @@
-// Package unitphase decides the phase of a unit that its cluster has accepted. The caller gathers Facts,
-// takes each of the Steps that they need, and passes them to Decide. Nothing here does I/O.
+// Package unitphase decides the phase of a unit that its cluster has accepted. The caller gathers Facts, performs each
+// Step for which Facts.Needs is true, and passes the Facts to Decide. Nothing here does I/O.
 package unitphase
 
 import (
@@ -9,23 +9,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Question is what the leader knows of a unit before it asks the cluster.
+// Question is a request for the phase of a unit. It holds what the leader knows about the unit before it asks the
+// cluster.
 type Question struct {
-	// ID is the cluster's id of the unit.
+	// ID is the id by which the cluster knows the unit.
 	ID     string
 	Record model.UnitStatus
-	// Wanted is the desired content. Its ID is empty if that is unknown, or if the unit is no longer wanted.
+	// Wanted is the desired unit. Its ID is empty if the desired unit is unknown, or if the unit is no longer wanted.
 	Wanted model.DeploymentUnit
-	// Note is to be attached to the unit, unless it is empty.
+	// Note is to be written to the unit's resources in Kubernetes, unless it is empty.
 	Note kube.Note
-	// ExpectsModules means that a platform is to run modules for the unit. ReplaceGrid means that its data
-	// grid failed to load them, and that the next try is due. VerdictIsOld means that the recorded verdict on
-	// them has not changed for minutes.
+	// ExpectsModules means that the unit's data grid is to run WebAssembly modules on the real platform. ReplaceGrid
+	// means that the data grid failed to load them, and that the next attempt is due. VerdictIsOld means that the
+	// recorded state of the modules has not changed for minutes.
 	ExpectsModules, ReplaceGrid, VerdictIsOld bool
 }
 
-// NeedsPods reports whether the CRM's word is not enough. The platform's CRM calls a unit running as soon as
-// it has created its objects, and never checks again.
+// NeedsPods reports whether the unit's pods must be inspected, because the CRM's report is not enough. The platform's
+// CRM reports a unit as running as soon as it has created its Kubernetes objects, and never checks again.
 func (q *Question) NeedsPods() bool {
 	return q.isWanted() || q.Record.Volume != nil || q.Record.Modules != model.UnitModules{}
 }
@@ -43,7 +44,8 @@ func (q *Question) Volume() *model.UnitVolume {
 // Facts holds all that is known of a unit. Either Report or Pods is set.
 type Facts struct {
 	Question
-	// Report is what the CRM says. NoAccess means that the cluster's Kubernetes can't be asked instead.
+	// Report is what the CRM says about the unit. NoAccess means that the control plane has no access to the cluster's
+	// Kubernetes, and so cannot inspect the pods instead.
 	Report   *Report
 	NoAccess bool
 	Pods     kube.State
@@ -53,35 +55,41 @@ type Facts struct {
 	Guard    *model.UnitDisk
 	VolumeID string
 
-	// The rest are the results of steps. VolumeObstacle is why the data grid is not on its volume, and
-	// GridObstacle why it did not pass VerifyGrid.
+	// The remaining fields are the results of steps. VolumeObstacle is why the data grid is not on its volume, and
+	// GridObstacle is why the data grid did not pass VerifyGrid.
 	VolumeObstacle, GridObstacle *kube.Error
 	ClaimDiffers                 bool
 	Modules                      kube.ModuleReport
 }
 
-// Report is a CRM's word about a unit.
+// Report is the condition and the message that a CRM reports for a unit.
 type Report struct{ Condition, Message string }
 
-// Step is something that the leader does in a unit's Kubernetes: a change, or a closer look.
+// Step is something that the leader does in the Kubernetes of a unit's cluster: a change, or a further check.
 type Step int
 
-// The steps. Each is a method of kube.Namespace.
+// Each step stands for a method of kube.Namespace, which documents it.
 const (
 	SyncSecrets Step = iota
 	DropCPULimit
+	// FallBack replaces a data grid's pod that cannot start with its guard by a pod that asks for less.
 	FallBack
+	// TakeVolume stops the data grid that still holds this unit's volume.
 	TakeVolume
+	// Begin starts the data grid once the unit's functions are ready.
 	Begin
+	// Restore makes the CRM recreate the unit's missing Kubernetes objects.
 	Restore
+	// Protect configures a started unit so that later changes do not stop its data grid.
 	Protect
 	WriteNote
 	VerifyGrid
 	VerifyModules
+	// EndTrial ends the trial of a data grid's new image, once that image has passed or failed.
 	EndTrial
 	ReplaceGrid
-	// Steps is their number. They are taken in this order.
-	Steps
+	// StepCount is the number of steps. The steps are performed in the order above.
+	StepCount
 )
 
 // Needs reports whether a step is due, given the results of the steps before it.
@@ -90,28 +98,28 @@ func (f *Facts) Needs(step Step) bool {
 	if f.Report != nil || f.handedOver() {
 		return false
 	}
-	mounts, free := f.Volume() != nil && !p.Held && !p.Missing, f.VolumeObstacle == nil
+	mounts, free := f.Volume() != nil && !p.GridNotStarted && !p.PartsMissing, f.VolumeObstacle == nil
 	switch step {
 	case SyncSecrets:
-		return p.SecretsDue
+		return p.NeedsSecretSync
 	case DropCPULimit:
-		return p.RefusesCPULimit && !p.Missing && f.Wanted.ODGM != nil && f.Wanted.ODGM.CPULimitIsDefault
+		return p.CPULimitRefused && !p.PartsMissing && f.Wanted.ODGM != nil && f.Wanted.ODGM.CPULimitIsDefault
 	case FallBack: // the guard is not given up for a refusal of the limit
-		return mounts && free && p.GuardFails.Reason != ""
+		return mounts && free && p.GuardFailure.Reason != ""
 	case TakeVolume:
 		return mounts && free && !p.Grid.Ready
 	case Begin:
-		return p.Held
+		return p.GridNotStarted
 	case Restore:
-		return p.Missing && !p.Held
+		return p.PartsMissing && !p.GridNotStarted
 	case Protect: // before the unit counts as running, because from then on it holds objects
-		return free && !p.Protected && !p.Held && !p.Missing
+		return free && !p.Protected && !p.GridNotStarted && !p.PartsMissing
 	case WriteNote:
 		return f.isWanted() && p.Protected && p.Grid.Pod != "" && f.Note.Unit != "" && !p.Note.Equal(f.Note)
 	case VerifyGrid: // once for each process
 		return f.Record.Volume != nil && f.Process() != "" && f.Process() != f.Record.GridPod
 	case EndTrial:
-		return mounts && p.OnTrial && f.disk().Full == ""
+		return mounts && p.ImageOnTrial && f.disk().Full == ""
 	case VerifyModules:
 		return f.runsModules() && f.Process() != "" && !f.hasVerdict()
 	case ReplaceGrid:
@@ -120,7 +128,8 @@ func (f *Facts) Needs(step Step) bool {
 	return false
 }
 
-// Process identifies the process of the data grid. It is "" if none runs, or if that one is about to end.
+// Process identifies the process of the data grid. It is "" if no process runs, or if the running process is about to
+// end.
 func (f *Facts) Process() string {
 	if f.VolumeObstacle != nil {
 		return ""
@@ -128,8 +137,8 @@ func (f *Facts) Process() string {
 	return f.Pods.Grid.Process()
 }
 
-// GridVerdict tells whether the data grid's process has opened its shards and loaded its modules, or else why it
-// never will.
+// GridVerdict reports whether the data grid's process has opened its shards and loaded its modules. If the process
+// never will, failure says why.
 func (f *Facts) GridVerdict() (hasPassed bool, failure string) {
 	switch modules, aboutProcess := f.moduleVerdict(); {
 	case f.gridFails():
@@ -144,46 +153,49 @@ func (f *Facts) GridVerdict() (hasPassed bool, failure string) {
 
 func (f *Facts) handedOver() bool { return f.VolumeTaken && !f.Pods.Grid.Ready }
 
-// gridUnchecked reports whether the data grid may go on although no port-forward reaches it: an earlier
-// process of this unit did write to disk.
+// gridUnchecked reports whether the data grid is accepted without verification, because no port-forward reaches it.
+// That is allowed only if an earlier process of this unit has served, and so is known to write to disk.
 func (f *Facts) gridUnchecked() bool {
-	return f.GridObstacle != nil && errors.Is(f.GridObstacle, kube.ErrUnchecked) && f.Record.Served
+	return f.GridObstacle != nil && errors.Is(f.GridObstacle, kube.ErrGridUnreachable) && f.Record.Served
 }
 
 func (f *Facts) gridFails() bool { return isFinal(f.GridObstacle) && !f.gridUnchecked() }
 
-// isFinal reports whether there is an obstacle that does not pass by itself, and isPassing one that does.
+// isFinal reports whether there is a permanent obstacle. isPassing reports whether there is one that resolves by
+// itself.
 func isFinal(obstacle *kube.Error) bool { return obstacle != nil && !isPassing(obstacle) }
 func isPassing(obstacle *kube.Error) bool {
 	return obstacle != nil && errors.Is(obstacle, kube.ErrNotYet)
 }
 
-// awaitsAccess reports whether the data grid waits for a step that we can't take.
+// awaitsAccess reports whether the data grid waits for a step that needs access to the cluster's Kubernetes, which the
+// control plane lacks.
 func (f *Facts) awaitsAccess() bool {
 	r := &f.Record
 	return f.NoAccess && (r.Reason == model.ReasonAwaitingFunctions || r.Reason == model.ReasonAwaitingAccess || r.Volume != nil && !r.Served)
 }
 
-// reported returns the phase by the CRM's word, or "" if that says nothing.
+// reported returns the phase according to the CRM's report, or "" if there is no conclusive report.
 func (f *Facts) reported() model.UnitPhase {
 	if f.Report == nil || f.awaitsAccess() {
 		return ""
 	}
-	return Of(f.Report.Condition)
+	return FromCondition(f.Report.Condition)
 }
 
-// current reports whether all pods have the desired content. That of an unwanted unit does not matter.
-func (f *Facts) current() bool { return f.Pods.Current || !f.isWanted() }
+// current reports whether all pods have the desired content. It is always true for a unit that is no longer wanted.
+func (f *Facts) current() bool { return f.Pods.UpToDate || !f.isWanted() }
 
 // podsFail reports whether some part of the unit has no ready pod, and will get none without help.
 func (f *Facts) podsFail() bool {
 	p := &f.Pods
-	return f.VolumeObstacle == nil && p.Protected && !p.Held && !p.Missing && !p.Ready && p.Message != ""
+	return f.VolumeObstacle == nil && p.Protected && !p.GridNotStarted && !p.PartsMissing && !p.Ready && p.Message != ""
 }
 
-// servesOn reports whether a running unit is only being protected, or scaled with its load.
+// servesOn reports whether a running unit stays running although its pods are changing. That is so if the step Protect
+// is only being applied, or if the unit is being scaled with its load.
 func (f *Facts) servesOn() bool {
 	p := &f.Pods
-	return f.Record.Phase == model.UnitRunning && f.Record.Runs == "" && p.Ready && !p.Held && !p.Missing &&
-		(!p.Protected || !f.current() && p.Carried && p.Message == "")
+	return f.Record.Phase == model.UnitRunning && f.Record.Runs == "" && p.Ready && !p.GridNotStarted && !p.PartsMissing &&
+		(!p.Protected || !f.current() && p.SpecApplied && p.Message == "")
 }

@@ -5,12 +5,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A data grid is ready in Kubernetes long before it has compiled its modules, and also if it could
-// not load them. So each of its processes gets a verdict, which is recorded.
+// Kubernetes reports a data grid as ready long before it has compiled its WebAssembly modules, and even if it could not
+// load them. So the leader checks the modules of each process of the data grid, and records the result, which is called
+// the verdict.
 
-func (f *Facts) runsModules() bool { return f.Pods.Modules && !f.handedOver() && !f.gridFails() }
+func (f *Facts) runsModules() bool { return f.Pods.HasModules && !f.handedOver() && !f.gridFails() }
 
-// hasVerdict reports whether the record has a final verdict on the process that runs.
+// hasVerdict reports whether the unit record has a final verdict on the modules of the current process.
 func (f *Facts) hasVerdict() bool {
 	m := &f.Record.Modules
 	return m.GridPod == f.Process() && m.State != model.ModulesCompiling && !f.failedByOldRule()
@@ -23,18 +24,19 @@ func (f *Facts) failedByOldRule() bool {
 	return m.GridPod == f.Process() && m.State == model.ModulesFailed && m.DeadMethods == ""
 }
 
-// ModuleQuestion returns what the step VerifyModules asks.
-func (f *Facts) ModuleQuestion() kube.ModuleQuestion {
+// ModuleQuestion returns the argument for the step VerifyModules.
+func (f *Facts) ModuleQuestion() kube.ModuleCheck {
 	next := f.Record
 	next.Modules = f.history()
-	q := kube.ModuleQuestion{Unit: f.ID, Process: f.Process(), Retried: MayReplace(next), IfSpare: !LosesNothing(next)}
+	q := kube.ModuleCheck{Unit: f.ID, Process: f.Process(), ReplacesFailedPod: MayReplace(next), OnlyIfNoDataLoss: !LosesNothing(next)}
 	for _, binding := range f.Wanted.FunctionBindings {
 		q.Bindings = append(q.Bindings, binding.Name)
 	}
 	return q
 }
 
-// history carries the recorded verdict over to the process that runs, which may be a new one.
+// history returns the recorded verdict, adjusted for the current process. If the process is new and the previous one
+// failed, it counts a retry.
 func (f *Facts) history() model.UnitModules {
 	m := f.Record.Modules
 	if m.GridPod != f.Process() {
@@ -52,20 +54,20 @@ func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 	r, process, seen := &f.Record, f.Process(), f.Modules.UnitModules
 	m = r.Modules
 	if f.VerdictIsOld && f.Modules.Failure != "" && m.GridPod == process && seen.Message == m.Message {
-		seen = kube.Unverified(f.Modules.Failure) // a cluster that can't show us its pods must still be able to run modules
+		seen = kube.UnverifiedModules(f.Modules.Failure) // a cluster that can't show us its pods must still be able to run modules
 	}
 	undecided := seen.State == "" || seen.State == model.ModulesCompiling
 	switch {
 	case f.NoAccess:
 		unchecked := m.State == model.ModulesCompiling || f.ExpectsModules && r.Phase != model.UnitRunning
 		if unchecked && m.State != model.ModulesFailed && f.reported() == model.UnitRunning {
-			m = kube.Unverified(model.NoAccessText)
+			m = kube.UnverifiedModules(model.NoAccessText)
 		}
 		return m, true
 	case !f.runsModules():
 		return model.UnitModules{}, false
 	case process == "":
-		m.NeverRan = m.NeverRan || f.Pods.Held && m.State == "" && r.GridPod == "" && !r.Served
+		m.NeverRan = m.NeverRan || f.Pods.GridNotStarted && m.State == "" && r.GridPod == "" && !r.Served
 		return m, false
 	case f.hasVerdict(), f.failedByOldRule() && seen.State != model.ModulesLoaded && seen.State != model.ModulesFailed:
 		return m, true
@@ -75,7 +77,7 @@ func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 		return m, m.State != model.ModulesFailed
 	}
 	m = f.history()
-	m.Cached = f.Pods.Cached
+	m.Cached = f.Pods.ModulesCached
 	m.State, m.Message, m.DeadMethods, m.Shards = seen.State, seen.Message, seen.DeadMethods, max(m.Shards, seen.Shards)
 	switch {
 	case undecided:
@@ -86,14 +88,15 @@ func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 	return m, true
 }
 
-// MayReplace reports whether the pod of a data grid that failed may be deleted unasked, if that loses
-// nothing. An upgrade of the control plane restarts no pod.
+// MayReplace reports whether the leader may, on its own, delete the pod of a data grid that failed to load its modules,
+// provided that no objects are lost. It may not delete a pod that ran before its modules were first checked, so that an
+// upgrade of the control plane restarts no pod.
 func MayReplace(record model.UnitStatus) bool {
 	return record.Modules.NeverRan || !record.Modules.Inherited
 }
 
-// LosesNothing reports whether such a deletion is known to lose nothing: nobody was told to use the data
-// grid, or its objects are on a volume.
+// LosesNothing reports whether deleting the data grid's pod is known to lose no objects: the unit was never reported as
+// running, or its objects are on a volume.
 func LosesNothing(record model.UnitStatus) bool {
 	return record.Modules.NeverRan || record.Volume != nil
 }

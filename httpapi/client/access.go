@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ordered makes a call that has a small body and must not be repeated.
-func ordered[T any](ctx context.Context, c *Client, body any, path ...string) (T, error) {
+// postOnce posts a small JSON body and decodes the response. The request is not retried once it may have arrived.
+func postOnce[T any](ctx context.Context, c *Client, body any, path ...string) (T, error) {
 	var text []byte
 	if body != nil {
 		var err error
@@ -21,7 +21,7 @@ func ordered[T any](ctx context.Context, c *Client, body any, path ...string) (T
 			return none, fmt.Errorf("encode the request: %w", err)
 		}
 	}
-	return get[T](ctx, c, order(text, path...), nil)
+	return get[T](ctx, c, nonRetryable(text, path...), nil)
 }
 
 // Grants has the calls that assign roles to principals and groups.
@@ -36,13 +36,13 @@ type Grant struct {
 
 // List returns the grants.
 func (s Grants) List(ctx context.Context, opts ...Option) iter.Seq2[Grant, error] {
-	return whole[Grant](ctx, s.c, read(nil, "access", "grants"), opts)
+	return listUnpaged[Grant](ctx, s.c, read(nil, "access", "grants"), opts)
 }
 
 // Create grants a role to a principal or a group, in one project or, if none is given, in all. An
 // existing grant is kept.
 func (s Grants) Create(ctx context.Context, g model.Grant) (Grant, error) {
-	return ordered[Grant](ctx, s.c, struct {
+	return postOnce[Grant](ctx, s.c, struct {
 		Principal string     `json:"principal,omitempty"`
 		Group     string     `json:"group,omitempty"`
 		Role      model.Role `json:"role"`
@@ -71,13 +71,13 @@ type NewToken struct {
 	Project string
 	// TTL is how long the token is valid; 0 means 90 days.
 	TTL time.Duration
-	// First creates the token only if no access rights exist yet.
+	// First makes Create succeed only if no access rights exist yet.
 	First bool
 }
 
 // List returns the tokens.
 func (s Tokens) List(ctx context.Context, opts ...Option) iter.Seq2[Token, error] {
-	return whole[Token](ctx, s.c, read(nil, "access", "tokens"), opts)
+	return listUnpaged[Token](ctx, s.c, read(nil, "access", "tokens"), opts)
 }
 
 // Create creates a token.
@@ -92,12 +92,12 @@ func (s Tokens) Create(ctx context.Context, t NewToken) (Token, error) {
 	if t.TTL != 0 {
 		body.TTL = t.TTL.String()
 	}
-	return ordered[Token](ctx, s.c, body, "access", "tokens")
+	return postOnce[Token](ctx, s.c, body, "access", "tokens")
 }
 
 // Rotate gives a token a new secret. The previous secret stays valid for one more day.
 func (s Tokens) Rotate(ctx context.Context, id string) (Token, error) {
-	return ordered[Token](ctx, s.c, nil, "access", "tokens", id, "rotate")
+	return postOnce[Token](ctx, s.c, nil, "access", "tokens", id, "rotate")
 }
 
 // Revoke deletes a token and all its roles.

@@ -14,32 +14,33 @@ import (
 // Applied is the result, or the predicted result, of applying a manifest.
 type Applied struct {
 	// Stored is true if the changes were made.
-	Stored bool           `json:"stored"`
+	Stored bool `json:"stored"`
+	// Things has the outcome for each document in the manifest.
 	Things []AppliedThing `json:"things"`
 	// Problems are warnings that did not prevent storing, such as fields that have no effect.
 	Problems []model.Problem `json:"problems"`
-	// Version can be passed to Apply with IfVersion. Apply then refuses the manifest if any of its
-	// objects has changed since.
+	// Version can be passed to Apply with IfVersion. Apply then refuses the manifest if any of its documents has
+	// changed since.
 	Version uint64 `json:"-"`
 }
 
-// AppliedThing is the outcome for one object in the manifest.
+// AppliedThing is the outcome for one document in the manifest.
 type AppliedThing struct {
 	// Kind is cluster, package, deployment or runtime-state.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Outcome is created, updated or unchanged.
 	Outcome string `json:"outcome"`
-	// Line is the object's line in the manifest.
+	// Line is the number of the line at which the document is in the manifest.
 	Line int `json:"line"`
-	// Diff compares the stored object with the manifest, as YAML.
+	// Diff compares the stored document with the one in the manifest, as YAML.
 	Diff string `json:"diff"`
-	// Effects is what the write to a cluster causes.
+	// Effects describes the consequences of the write, if the document is a cluster.
 	Effects model.ClusterEffects `json:"effects"`
 	// Plan describes what happens to a deployment's units, without the reasons for each cluster.
 	Plan *Plan `json:"plan"`
-	// Rolls is how many of a package's deployments get new units. Others has the plans for those
-	// that are not in the manifest, and Omitted counts those that were not planned.
+	// These fields are set for a package. Rolls is how many of its deployments get new units. Others has the plans of
+	// its deployments that are not in the manifest, and Omitted counts the deployments for which no plan was computed.
 	Rolls   int    `json:"rolls"`
 	Others  []Plan `json:"others"`
 	Omitted int    `json:"omitted"`
@@ -71,7 +72,7 @@ func (c *Client) apply(ctx context.Context, text []byte, uses uses, query url.Va
 // contentYAML also covers JSON, which is valid YAML.
 const contentYAML = "application/yaml"
 
-// Rehearsal is the predicted result of a change, followed by the loss of a cluster.
+// Rehearsal is the result of [Client.Rehearse], which simulates a change and then the loss of a cluster.
 type Rehearsal struct {
 	// At is the time of the state that the rehearsal started from.
 	At    time.Time       `json:"at"`
@@ -80,29 +81,31 @@ type Rehearsal struct {
 	Short []Shortage `json:"short"`
 	// Unfinished lists the deployments that will not reach their desired state without help.
 	Unfinished []Unfinished `json:"unfinished"`
-	// Harm is true if something is worse than before.
+	// Harm is true if the simulation ends in a worse state than it began in.
 	Harm bool `json:"harm"`
 }
 
-// RehearsalStep is what happens in one step.
+// RehearsalStep is what happens in one step of a rehearsal: the change, or the loss of the cluster.
 type RehearsalStep struct {
 	Step string `json:"step"`
-	// Seconds is the time until nothing changes any more. Rested is true if that point was reached.
+	// Seconds is the simulated time until nothing changes any more. Rested is true if the simulation reached that
+	// steady state.
 	Seconds float64         `json:"seconds"`
 	Rested  bool            `json:"rested"`
 	Units   []RehearsedUnit `json:"units"`
 	// ObjectsLost lists the data grids that stop while they hold the only copy of some objects.
 	ObjectsLost []RehearsedUnit `json:"objects_lost"`
-	// Brake is the state of the failover brake: off, on or released.
+	// Brake is off, on or released. The failover brake is on while more than half of the clusters look lost, and no
+	// deployment is moved then.
 	Brake string `json:"brake"`
-	// Groups lists the groups that begin a revision.
+	// Groups lists the groups of deployments that start to roll out a new revision in this step.
 	Groups []model.GroupPlan `json:"groups,omitempty"`
 }
 
-// RehearsedUnit is what happens to a unit.
+// RehearsedUnit is what happens to a unit in a step of a rehearsal.
 type RehearsedUnit struct {
 	Deployment string `json:"deployment"`
-	// Action is starts, ends, moves, replaced, changes or lost.
+	// Action is one of "starts", "ends", "moves", "replaced", "changes" and "lost".
 	Action   string `json:"action"`
 	Cluster  string `json:"cluster"`
 	From     string `json:"from"`
@@ -124,12 +127,12 @@ const rehearsalTime = 10 * time.Minute
 // Either may be empty. It changes nothing, and may take minutes.
 func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ...Option) (Rehearsal, error) {
 	k := write(http.MethodPost, useForce|useTakeOver|useStrict|useAllow, text, "rehearse")
-	k.Query, k.Header, k.Wait = set(url.Values{}, "lose", lose), http.Header{"Content-Type": {contentYAML}}, rehearsalTime
+	k.Query, k.Header, k.ExtraTimeout = set(url.Values{}, "lose", lose), http.Header{"Content-Type": {contentYAML}}, rehearsalTime
 	response, err := c.do(ctx, k, opts)
 	if err != nil {
 		return Rehearsal{}, err
 	}
-	// The status was sent before the outcome was known.
+	// The server sends the HTTP status before it knows the outcome, so a failure is reported in the body.
 	var failed struct {
 		Error     string     `json:"error"`
 		Code      model.Code `json:"code"`

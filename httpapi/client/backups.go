@@ -25,7 +25,7 @@ type Backups struct{ c *Client }
 
 // SavedBackup describes the content of a backup.
 type SavedBackup struct {
-	// Index is the log index of the state.
+	// Index is the Raft log index of the state that was backed up.
 	Index uint64
 	// Digest covers the whole backup. ContentDigest leaves out the data specific to this control
 	// plane, so it is the same after a restore.
@@ -42,7 +42,7 @@ func (s Backups) Save(ctx context.Context, to io.Writer, opts ...Option) (SavedB
 	}
 	response, err := s.c.core.Stream(ctx, k.Request, backupStall)
 	if err != nil {
-		return SavedBackup{}, outward(ctx, err)
+		return SavedBackup{}, publicError(ctx, err)
 	}
 	defer func() { _ = response.Body.Close() }() // only read
 	meta := core.MetaOf(response.Header)
@@ -84,21 +84,21 @@ func (s Backups) Restore(ctx context.Context, backup io.ReadSeeker, opts ...Opti
 		return io.NopCloser(backup), err
 	})
 	if err != nil {
-		return RestoredBackup{}, outward(ctx, err)
+		return RestoredBackup{}, publicError(ctx, err)
 	}
 	k.answered(core.MetaOf(response.Header))
 	var restored RestoredBackup
 	return restored, response.Decode(&restored)
 }
 
-// List returns the backups at the scheduled destinations, newest first.
+// List returns the backups at the destinations that are configured for scheduled backups, newest first.
 func (s Backups) List(ctx context.Context) iter.Seq2[model.StoredBackup, error] {
-	return whole[model.StoredBackup](ctx, s.c, read(nil, "cluster", "snapshots"), nil)
+	return listUnpaged[model.StoredBackup](ctx, s.c, read(nil, "cluster", "snapshots"), nil)
 }
 
-// Run creates a backup now at each of the scheduled destinations.
+// Run creates a backup now at each destination that is configured for scheduled backups.
 func (s Backups) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	k := write(http.MethodPost, 0, nil, "cluster", "snapshots", "run")
-	k.Once, k.Wait = true, backupTime
+	k.NoRetry, k.ExtraTimeout = true, backupTime
 	return get[[]model.StoredBackup](ctx, s.c, k, nil)
 }

@@ -21,7 +21,7 @@ type Result struct {
 	// the outcome: running, down, failed, replaced, deleted, or still deploying.
 	Status  string `json:"status"`
 	Message string `json:"message"`
-	// Generation is that of a written deployment. Condition is set if the call waited.
+	// Generation is the generation of the deployment, if one was written. Condition is set if the call waited.
 	Generation uint64                    `json:"generation"`
 	Condition  model.DeploymentCondition `json:"condition"`
 	// Revision is the target revision of a rollback.
@@ -29,7 +29,7 @@ type Result struct {
 	// Group and Members are set if the call has acted on the rollout of a whole group.
 	Group   string   `json:"group"`
 	Members []string `json:"members"`
-	// Effects is what a write to a cluster causes.
+	// Effects describes the consequences of the write, if the document is a cluster.
 	Effects model.ClusterEffects `json:"effects"`
 	// Deployments lists the deployments that were stored with a package.
 	Deployments []Result `json:"deployments"`
@@ -47,18 +47,18 @@ func read(query url.Values, path ...string) call {
 	if query == nil {
 		query = url.Values{}
 	}
-	return call{Request: core.Request{Method: http.MethodGet, Path: core.Resource(path...), Query: query}, uses: useFresh}
+	return call{Request: core.Request{Method: http.MethodGet, Path: core.APIPath(path...), Query: query}, uses: useFresh}
 }
 
 // write is a call that may be retried: it has an idempotency key, or is idempotent by nature.
 func write(method string, uses uses, body []byte, path ...string) call {
-	return call{Request: core.Request{Method: method, Path: core.Resource(path...), Body: body}, uses: uses}
+	return call{Request: core.Request{Method: method, Path: core.APIPath(path...), Body: body}, uses: uses}
 }
 
-// order is a call that must not be retried once it may have arrived.
-func order(body []byte, path ...string) call {
+// nonRetryable builds a POST call that must not be retried once it may have arrived.
+func nonRetryable(body []byte, path ...string) call {
 	k := write(http.MethodPost, 0, body, path...)
-	k.NotTwice = true
+	k.AtMostOnce = true
 	return k
 }
 
@@ -68,7 +68,7 @@ func (c *Client) do(ctx context.Context, k call, opts []Option) (*core.Response,
 	}
 	response, err := c.core.Do(ctx, k.Request)
 	if err != nil {
-		return nil, outward(ctx, err)
+		return nil, publicError(ctx, err)
 	}
 	k.answered(core.MetaOf(response.Header))
 	return response, nil
@@ -119,8 +119,8 @@ func pages[T any](ctx context.Context, c *Client, k call, opts []Option) iter.Se
 	})
 }
 
-// whole lists a collection that comes in one response.
-func whole[T any](ctx context.Context, c *Client, k call, opts []Option) iter.Seq2[T, error] {
+// listUnpaged lists a collection that comes in one response.
+func listUnpaged[T any](ctx context.Context, c *Client, k call, opts []Option) iter.Seq2[T, error] {
 	return list[T](ctx, k, opts, func(each func(core.List) error) error {
 		all, err := c.core.ListRaw(ctx, k.Path, k.Query, 0)
 		if err != nil {
@@ -158,7 +158,7 @@ func list[T any](ctx context.Context, k call, opts []Option, read func(each func
 		switch {
 		case errors.Is(err, errEnough):
 		case err != nil:
-			yield(none, outward(ctx, err))
+			yield(none, publicError(ctx, err))
 		case k.partial && last.FailedCount > 0:
 			yield(none, partial(last))
 		}
@@ -167,7 +167,7 @@ func list[T any](ctx context.Context, k call, opts []Option, read func(each func
 
 func partial(m core.Meta) *PartialError {
 	e := &PartialError{Clusters: map[string]string{}, Count: m.FailedCount}
-	for _, f := range m.Failed {
+	for _, f := range m.FailedClusters {
 		if f.Class != "" { // entries without a class stand for clusters that are not named
 			e.Clusters[f.Name] = f.Class
 		}

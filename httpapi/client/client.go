@@ -102,7 +102,7 @@ func trustFiles(inner *core.Config, cfg Config) error {
 		return errors.New("Config.KeyFile needs Config.CertFile")
 	}
 	files := secretfile.NewTLS(secretfile.TLSConfig{
-		CAFile: cfg.CAFile, MustTrust: true, CertFile: cfg.CertFile, KeyFile: cfg.KeyFile,
+		CAFile: cfg.CAFile, RequireCA: true, CertFile: cfg.CertFile, KeyFile: cfg.KeyFile,
 	}, slog.New(slog.DiscardHandler))
 	state, err := files.State()
 	if err != nil {

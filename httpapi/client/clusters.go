@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Clusters are where deployments run.
+// Clusters has the calls for clusters, in which deployments run.
 type Clusters struct{ c *Client }
 
 // Get reads a cluster with its health.
@@ -19,7 +19,7 @@ func (s Clusters) Get(ctx context.Context, name string, opts ...Option) (model.C
 
 // List reads the clusters with their health.
 func (s Clusters) List(ctx context.Context, opts ...Option) iter.Seq2[model.ClusterInfo, error] {
-	return whole[model.ClusterInfo](ctx, s.c, refreshed(core.Clusters), opts)
+	return listUnpaged[model.ClusterInfo](ctx, s.c, refreshed(core.Clusters), opts)
 }
 
 // Health returns a cluster's health.
@@ -44,7 +44,7 @@ func (s Clusters) Put(ctx context.Context, cluster model.Cluster, opts ...Option
 }
 
 func (s Clusters) store(ctx context.Context, method string, uses uses, cluster model.Cluster, opts []Option, path ...string) (Result, error) {
-	body, err := core.ClusterObject(cluster)
+	body, err := core.ClusterBody(cluster)
 	if err != nil {
 		return Result{}, err
 	}
@@ -64,46 +64,47 @@ func (s Clusters) PlanDelete(ctx context.Context, name string, opts ...Option) (
 
 // Cordon stops new placements in a cluster.
 func (s Clusters) Cordon(ctx context.Context, name string, opts ...Option) (Result, error) {
-	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Cordon), opts)
+	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionCordon), opts)
 }
 
 // Uncordon cancels a cordon or a drain.
 func (s Clusters) Uncordon(ctx context.Context, name string, opts ...Option) (Result, error) {
-	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Uncordon), opts)
+	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionUncordon), opts)
 }
 
 // Drain moves a cluster's deployments to other clusters.
 func (s Clusters) Drain(ctx context.Context, name string, opts ...Option) (Result, error) {
-	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Drain), opts)
+	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionDrain), opts)
 }
 
 // PlanDrain reports what Drain would do. It changes nothing.
 func (s Clusters) PlanDrain(ctx context.Context, name string, opts ...Option) (DrainPlan, error) {
-	return get[DrainPlan](ctx, s.c, write(http.MethodPost, useVersion, nil, core.Clusters, name, core.Drain).dry(), opts)
+	return get[DrainPlan](ctx, s.c, write(http.MethodPost, useVersion, nil, core.Clusters, name, core.ActionDrain).dry(), opts)
 }
 
 // Units returns the recorded units of all deployments in a cluster.
 func (s Clusters) Units(ctx context.Context, name string, opts ...Option) iter.Seq2[model.UnitStatus, error] {
-	return whole[model.UnitStatus](ctx, s.c, read(nil, core.Clusters, name, "units"), opts)
+	return listUnpaged[model.UnitStatus](ctx, s.c, read(nil, core.Clusters, name, "units"), opts)
 }
 
 // Events returns a cluster's most recent events, oldest first.
 func (s Clusters) Events(ctx context.Context, name string, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
-	return whole[model.Event](ctx, s.c, read(filter.query(), core.Clusters, name, core.Events), opts)
+	return listUnpaged[model.Event](ctx, s.c, read(filter.query(), core.Clusters, name, core.Events), opts)
 }
 
 // Join registers a cluster if it is new, and issues a token for its agent.
 func (s Clusters) Join(ctx context.Context, name string, asked model.JoinRequest) (model.JoinTicket, error) {
-	return ordered[model.JoinTicket](ctx, s.c, asked, core.Clusters, name, "agent")
+	return postOnce[model.JoinTicket](ctx, s.c, asked, core.Clusters, name, "agent")
 }
 
-// UpgradeAgent takes the next step of the upgrade of a cluster's agent. Call it every few seconds until the state is done
-// or failed, also while the site does not answer. image is empty for the nodes' setting agents.image.
+// UpgradeAgent takes the next step of the upgrade of a cluster's agent. Call it every few seconds until the state is
+// done or failed, even while the site does not answer. An empty image means the image in the nodes' setting
+// agents.image.
 func (s Clusters) UpgradeAgent(ctx context.Context, name, image string) (model.AgentUpgrade, error) {
-	return ordered[model.AgentUpgrade](ctx, s.c, model.AgentUpgradeRequest{Image: image}, core.Clusters, name, "agent", "upgrade")
+	return postOnce[model.AgentUpgrade](ctx, s.c, model.AgentUpgradeRequest{Image: image}, core.Clusters, name, "agent", "upgrade")
 }
 
-// RevokeAgent ends the tokens of a cluster's agent, and its connection.
+// RevokeAgent revokes the tokens of a cluster's agent, and closes the agent's connection.
 func (s Clusters) RevokeAgent(ctx context.Context, name string) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Clusters, name, "agent"), nil)
 }

@@ -19,9 +19,9 @@ type Deployments struct{ c *Client }
 // DeploymentFilter selects deployments; empty fields select all.
 type DeploymentFilter struct {
 	Package, Class string
-	// Target is a cluster or an environment that the deployments name.
+	// Target selects the deployments that name this cluster or environment as a target.
 	Target string
-	// Cluster is a cluster in which the deployments have units.
+	// Cluster selects the deployments that have units in this cluster.
 	Cluster   string
 	Condition model.DeploymentCondition
 	// KeyPattern is a substring of the key.
@@ -62,7 +62,7 @@ func (s Deployments) Summaries(ctx context.Context, filter DeploymentFilter, opt
 
 // Put creates or replaces a deployment.
 func (s Deployments) Put(ctx context.Context, d model.Deployment, opts ...Option) (Result, error) {
-	body, err := core.ObjectOf(model.EncodeDeployment(d))
+	body, err := core.WrapInBraces(model.EncodeDeployment(d))
 	if err != nil {
 		return Result{}, err
 	}
@@ -71,7 +71,7 @@ func (s Deployments) Put(ctx context.Context, d model.Deployment, opts ...Option
 
 // PlanPut reports where a deployment would run, and why. It changes nothing.
 func (s Deployments) PlanPut(ctx context.Context, d model.Deployment, opts ...Option) (Plan, error) {
-	body, err := core.ObjectOf(model.EncodeDeployment(d))
+	body, err := core.WrapInBraces(model.EncodeDeployment(d))
 	if err != nil {
 		return Plan{}, err
 	}
@@ -96,7 +96,7 @@ func (s Deployments) PlanDelete(ctx context.Context, key string, opts ...Option)
 
 // Revisions returns a deployment's retained revisions, oldest first.
 func (s Deployments) Revisions(ctx context.Context, key string, opts ...Option) iter.Seq2[model.Revision, error] {
-	return whole[model.Revision](ctx, s.c, read(nil, core.Deployments, key, core.Revisions), opts)
+	return listUnpaged[model.Revision](ctx, s.c, read(nil, core.Deployments, key, core.Revisions), opts)
 }
 
 // Revision returns one revision.
@@ -120,8 +120,8 @@ func (s Deployments) Diff(ctx context.Context, key string, from, to uint64, opts
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// Rollback rolls back to a revision. 0 means the newest revision that ran everywhere and differs
-// from the current one. After an automatic rollback, 0 is refused as a mistake; see [Allow].
+// Rollback rolls back to a revision. 0 means the newest revision that ran everywhere and differs from the current one.
+// After an automatic rollback, 0 is refused as a likely mistake; [Allow] overrides that.
 func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
 	k, err := rollback(key, revision, useWrite|useAllow)
 	if err != nil {
@@ -146,33 +146,33 @@ func rollback(key string, revision uint64, uses uses) (call, error) {
 
 // Pause pauses the rollout of a change.
 func (s Deployments) Pause(ctx context.Context, key string, opts ...Option) (Result, error) {
-	return s.act(ctx, key, core.Pause, opts)
+	return s.act(ctx, key, core.ActionPause, opts)
 }
 
 // Resume continues a paused rollout, or retries a failed one. It approves nothing.
 func (s Deployments) Resume(ctx context.Context, key string, opts ...Option) (Result, error) {
-	return s.act(ctx, key, core.Resume, opts)
+	return s.act(ctx, key, core.ActionResume, opts)
 }
 
-// Approve lets a revision go beyond its canaries. It fails with a conflict unless that revision waits
-// for an approval.
+// Approve lets a revision roll out to the clusters that are not canaries. It fails with a conflict unless that revision
+// waits for an approval.
 func (s Deployments) Approve(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
 	body, err := json.Marshal(model.Rollback{Revision: revision})
 	if err != nil {
 		return Result{}, err
 	}
-	return s.c.change(ctx, write(http.MethodPost, useWrite, body, core.Deployments, key, core.Resume), opts)
+	return s.c.change(ctx, write(http.MethodPost, useWrite, body, core.Deployments, key, core.ActionResume), opts)
 }
 
 // LiftWindows lets the present rollout change clusters outside their windows, except frozen ones. It needs the
 // role operator.
 func (s Deployments) LiftWindows(ctx context.Context, key string, opts ...Option) (Result, error) {
-	return s.act(ctx, key, core.LiftWindows, opts)
+	return s.act(ctx, key, core.ActionLiftWindows, opts)
 }
 
 // LoseObjects allows the currently planned change to delete data grids and the objects in them.
 func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option) (Result, error) {
-	return s.act(ctx, key, core.LoseObjects, opts)
+	return s.act(ctx, key, core.ActionLoseObjects, opts)
 }
 
 // Restart replaces the pod of a data grid on a volume. The call returns before the new pod runs.
@@ -180,13 +180,14 @@ func (s Deployments) Restart(ctx context.Context, key string) (Result, error) {
 	return s.restart(ctx, key)
 }
 
-// RestartIn is Restart for the data grid in one cluster. A class at every site needs it.
+// RestartIn is Restart for the data grid in one cluster. Use it for a deployment that runs at every site.
 func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result, error) {
 	return s.restart(ctx, key, InCluster(cluster))
 }
 
-// PrepareRestart tells what RestartIn would change, and has a new image pulled. While the plan has Waits, call it
-// again with the plan's Image as prepared, which is empty at first.
+// PrepareRestart reports what RestartIn would change, and makes the cluster pull the data grid's new image, if there is
+// one. Pass an empty prepared at first. While the result's Waits is set, call PrepareRestart again with the result's
+// Image as prepared.
 func (s Deployments) PrepareRestart(ctx context.Context, key, cluster, prepared string) (model.RestartPlan, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "prepare-restart")
 	if prepared != "" {
@@ -195,15 +196,15 @@ func (s Deployments) PrepareRestart(ctx context.Context, key, cluster, prepared 
 	return get[model.RestartPlan](ctx, s.c, k, []Option{InCluster(cluster)})
 }
 
-// ForceRestartIn is RestartIn for a data grid that has run on after its volume was full. The restart may delete the
-// writes since then.
+// ForceRestartIn is RestartIn for a data grid that kept running after its volume was full. The restart may lose the
+// writes made since the volume became full.
 func (s Deployments) ForceRestartIn(ctx context.Context, key, cluster string) (Result, error) {
 	return s.restart(ctx, key, InCluster(cluster), Force())
 }
 
 func (s Deployments) restart(ctx context.Context, key string, opts ...Option) (Result, error) {
-	k := write(http.MethodPost, useCluster|useForce, nil, core.Deployments, key, core.Restart)
-	k.NotTwice = true
+	k := write(http.MethodPost, useCluster|useForce, nil, core.Deployments, key, core.ActionRestart)
+	k.AtMostOnce = true
 	return s.c.change(ctx, k, opts)
 }
 
@@ -219,7 +220,7 @@ func (s Deployments) act(ctx context.Context, key, action string, opts []Option)
 
 // Units returns a deployment's units in each cluster, whether running or desired.
 func (s Deployments) Units(ctx context.Context, key string, opts ...Option) iter.Seq2[model.UnitStatus, error] {
-	return whole[model.UnitStatus](ctx, s.c, read(nil, core.Deployments, key, "units"), opts)
+	return listUnpaged[model.UnitStatus](ctx, s.c, read(nil, core.Deployments, key, "units"), opts)
 }
 
 // Tree returns a deployment with its clusters, units and their parts, each with its state.
@@ -229,15 +230,15 @@ func (s Deployments) Tree(ctx context.Context, key string, opts ...Option) (mode
 	return get[model.ResourceNode](ctx, s.c, k, opts)
 }
 
-// EndUnit deletes a unit that is held because an earlier package manager replaced it with another
-// one. The call returns before the unit is gone.
+// EndUnit deletes a unit that an earlier package manager had replaced with another unit, and that the control plane has
+// kept since. The call returns before the unit is gone.
 func (s Deployments) EndUnit(ctx context.Context, key, id string) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Deployments, key, "units", id), nil)
 }
 
 // Events returns a deployment's most recent events, oldest first.
 func (s Deployments) Events(ctx context.Context, key string, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
-	return whole[model.Event](ctx, s.c, read(filter.query(), core.Deployments, key, core.Events), opts)
+	return listUnpaged[model.Event](ctx, s.c, read(filter.query(), core.Deployments, key, core.Events), opts)
 }
 
 // CRMIDs returns the deployment's id in each cluster's CRM.

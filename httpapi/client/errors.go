@@ -28,8 +28,8 @@ type Error struct {
 	// Code is the kind of failure. model.CodeUnknownOutcome means that a write may or may not have
 	// been applied.
 	Code model.Code
-	// Reason tells some errors of one Code apart, such as model.ReasonHasDeployments. Subjects names the
-	// resources that cause it.
+	// Reason distinguishes errors that have the same Code, for example model.ReasonHasDeployments. Subjects names the
+	// resources that cause the error.
 	Reason   string
 	Subjects []string
 	// Message is human-readable.
@@ -75,12 +75,12 @@ func (e *Error) Unwrap() []error {
 	return causes
 }
 
-// outward converts an internal error to this package's public form.
-func outward(ctx context.Context, err error) error {
+// publicError converts an internal error to this package's public form.
+func publicError(ctx context.Context, err error) error {
 	if answered, ok := errors.AsType[*core.Error](err); ok {
 		return &Error{
 			Code: answered.Code, Reason: answered.Reason, Subjects: answered.Subjects, Message: err.Error(), Problems: answered.Problems, RequestID: answered.RequestID,
-			Status: answered.Status, Server: answered.Server, Cluster: answered.Cluster, Oldest: answered.Oldest,
+			Status: answered.Status, Server: answered.Server, Cluster: answered.Cluster, Oldest: answered.OldestIndex,
 		}
 	}
 	if unreachable, ok := errors.AsType[*core.UnreachableError](err); ok {
@@ -93,8 +93,8 @@ func outward(ctx context.Context, err error) error {
 	return err
 }
 
-// PartialError follows the last item of a list that is missing the items of some clusters, because
-// they did not respond to the control plane in time.
+// PartialError is yielded after the last item of an incomplete list. The items of some clusters are missing, because
+// those clusters did not respond to the control plane in time.
 type PartialError struct {
 	// Clusters maps each cluster's name to the class of its failure: retryable, terminal and so on.
 	Clusters map[string]string

@@ -30,7 +30,7 @@ func (s Deployments) Invoke(ctx context.Context, key string, c model.Call) (mode
 	return result, err
 }
 
-// Methods returns the methods of a deployment's class, and where the platform's gateway takes them.
+// Methods returns the methods of a deployment's class, and where to call each of them at the platform's gateway.
 func (s Deployments) Methods(ctx context.Context, key string, opts ...Option) ([]model.Method, error) {
 	answer, err := get[model.Methods](ctx, s.c, read(url.Values{"view": {"methods"}}, core.Deployments, key), opts)
 	return answer.Methods, err

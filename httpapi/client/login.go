@@ -15,8 +15,8 @@ type Session struct {
 	Role      model.Role `json:"role"`
 	// SignedIn is true if a browser cookie identifies the caller.
 	SignedIn bool `json:"signed_in"`
-	// Projects lists the caller's projects, if the caller has no role for all projects. Everything
-	// else is hidden.
+	// Projects lists the caller's projects, if the caller has no role for all projects. All other projects are hidden
+	// from the caller.
 	Projects []string `json:"projects"`
 	// Needs lists the required role for each kind of change that the caller may not make.
 	Needs map[string]model.Role `json:"needs"`
@@ -34,12 +34,12 @@ type Issuer = model.SignInIssuer
 // Issuers returns the issuers where users can sign in.
 func (c *Client) Issuers(ctx context.Context) iter.Seq2[Issuer, error] {
 	k := read(nil, "login")
-	return whole[Issuer](ctx, c, k, nil)
+	return listUnpaged[Issuer](ctx, c, k, nil)
 }
 
 // Login exchanges an issuer's ID token for a login token.
 func (c *Client) Login(ctx context.Context, idToken string) (Token, error) {
-	return ordered[Token](ctx, c, map[string]string{"id_token": idToken}, "login")
+	return postOnce[Token](ctx, c, map[string]string{"id_token": idToken}, "login")
 }
 
 // Logout revokes the caller's token, if it came from Login.

@@ -17,8 +17,8 @@ type Modules struct{ c *Client }
 // ModuleStatus describes a module, which may not be uploaded yet.
 type ModuleStatus = model.ModuleStatus
 
-// Status returns the URL of a module, and whether it is stored. It fails with failed_precondition
-// if the control plane cannot give modules a lasting URL yet.
+// Status returns the URL of a module, and whether the module is stored. It fails with failed_precondition if the
+// control plane cannot give modules a stable URL yet.
 func (m Modules) Status(ctx context.Context, id string) (ModuleStatus, error) {
 	return get[ModuleStatus](ctx, m.c, read(nil, "artifacts", id, "status"), nil)
 }
@@ -27,7 +27,7 @@ func (m Modules) Status(ctx context.Context, id string) (ModuleStatus, error) {
 // module again from its start.
 func (m Modules) Upload(ctx context.Context, id string, module io.ReadSeeker) error {
 	if err := m.c.core.PutModule(ctx, id, module); err != nil {
-		return outward(ctx, err)
+		return publicError(ctx, err)
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func (m Modules) Upload(ctx context.Context, id string, module io.ReadSeeker) er
 func (m Modules) Download(ctx context.Context, id string, w io.Writer) (int64, error) {
 	module, err := m.c.core.OpenModule(ctx, id, false)
 	if err != nil {
-		return 0, outward(ctx, err)
+		return 0, publicError(ctx, err)
 	}
 	defer func() { _ = module.Close() }() // only read
 	sum := sha256.New()

@@ -32,11 +32,11 @@ type Node struct {
 	Term         uint64 `json:"term"`
 	AppliedIndex uint64 `json:"applied_index"`
 	CommitIndex  uint64 `json:"commit_index"`
-	// Digest is the digest of its state at DigestIndex.
+	// Digest is a hash of the node's replicated state at the log index DigestIndex.
 	Digest        string `json:"digest"`
 	DigestIndex   uint64 `json:"digest_index"`
 	LastContactMS int64  `json:"last_contact_ms"`
-	// Security is its encryption mode for other nodes: accept, send or require. Empty means no
+	// Security is the node's encryption mode for traffic with other nodes: accept, send or require. Empty means no
 	// encryption.
 	Security   string   `json:"security"`
 	GossipKeys []string `json:"gossip_keys"`
@@ -45,7 +45,7 @@ type Node struct {
 
 // List reads the nodes.
 func (s Nodes) List(ctx context.Context) iter.Seq2[Node, error] {
-	return whole[Node](ctx, s.c, read(nil, core.Members), nil)
+	return listUnpaged[Node](ctx, s.c, read(nil, core.Members), nil)
 }
 
 // ControlPlaneHealth is the leader's view of the nodes.
@@ -99,7 +99,7 @@ func (s Nodes) once(ctx context.Context, body any, uses uses, query url.Values, 
 		}
 	}
 	k := write(http.MethodPost, uses, text, append([]string{"cluster"}, path...)...)
-	k.Query, k.Once = query, true
+	k.Query, k.NoRetry = query, true
 	_, err := s.c.do(ctx, k, opts)
 	return err
 }
@@ -144,24 +144,24 @@ type Compaction struct {
 // Compact shrinks this node's files. It may take minutes.
 func (s Nodes) Compact(ctx context.Context) (Compaction, error) {
 	k := write(http.MethodPost, 0, nil, "cluster", "compact")
-	k.Once, k.Wait = true, 10*time.Minute
+	k.NoRetry, k.ExtraTimeout = true, 10*time.Minute
 	return get[Compaction](ctx, s.c, k, nil)
 }
 
 // PrunedModules tells which modules a node has removed, or would remove.
 type PrunedModules = model.PrunedModules
 
-// PruneModules has a node remove the modules that nothing names and that are older than a day. An empty
-// name means this node.
+// PruneModules makes a node remove the modules that nothing refers to and that are older than a day. An empty node
+// means the node that responds.
 func (s Nodes) PruneModules(ctx context.Context, node string, dryRun bool) (PrunedModules, error) {
-	return ordered[PrunedModules](ctx, s.c, map[string]any{"node": node, "dry_run": dryRun}, "cluster", "prune-modules")
+	return postOnce[PrunedModules](ctx, s.c, map[string]any{"node": node, "dry_run": dryRun}, "cluster", "prune-modules")
 }
 
 // LogLevel is a node's log level and its expiry.
 type LogLevel struct {
 	Node  string `json:"node"`
 	Level string `json:"level"`
-	// Until is when the configured level returns. It is nil if that level is in effect.
+	// Until is when the node goes back to its configured level. It is nil if the configured level is in effect.
 	Until *time.Time `json:"until"`
 }
 
@@ -175,23 +175,23 @@ func (s Nodes) SetLogLevel(ctx context.Context, node, level string, howLong time
 	if node != "" {
 		body["node"] = node
 	}
-	return ordered[LogLevel](ctx, s.c, body, "cluster", "log-level")
+	return postOnce[LogLevel](ctx, s.c, body, "cluster", "log-level")
 }
 
 // Profile returns a profile of a node for go tool pprof: allocs, block, cpu, goroutine, heap, mutex
 // or threadcreate. An empty name means this node.
 func (s Nodes) Profile(ctx context.Context, node, kind string, howLong time.Duration) ([]byte, error) {
-	return s.look(ctx, node, howLong, "cluster", "profiles", kind)
+	return s.getDiagnostics(ctx, node, howLong, "cluster", "profiles", kind)
 }
 
 // Report returns a node's diagnostic report, as a tar archive. An empty name means this node.
 func (s Nodes) Report(ctx context.Context, node string, howLong time.Duration) ([]byte, error) {
-	return s.look(ctx, node, howLong, "cluster", "report")
+	return s.getDiagnostics(ctx, node, howLong, "cluster", "report")
 }
 
-func (s Nodes) look(ctx context.Context, node string, howLong time.Duration, path ...string) ([]byte, error) {
+func (s Nodes) getDiagnostics(ctx context.Context, node string, howLong time.Duration, path ...string) ([]byte, error) {
 	k := read(set(url.Values{}, "node", node), path...)
-	k.Wait = howLong + 30*time.Second
+	k.ExtraTimeout = howLong + 30*time.Second
 	if howLong > 0 {
 		k.Query.Set("seconds", strconv.Itoa(int((howLong+time.Second-1)/time.Second)))
 	}
@@ -210,5 +210,5 @@ type AuditHash struct {
 
 // AuditHashes returns the hashes for verifying the nodes' audit logs.
 func (s Nodes) AuditHashes(ctx context.Context, opts ...Option) iter.Seq2[AuditHash, error] {
-	return whole[AuditHash](ctx, s.c, read(nil, "audit", "hashes"), opts)
+	return listUnpaged[AuditHash](ctx, s.c, read(nil, "audit", "hashes"), opts)
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Objects has the calls for the objects in a deployment's data grids. They need the role developer,
-// and have model.MaxObjectsTime in addition to Config.Timeout.
+// Objects has the calls for the objects in a deployment's data grids. The calls need the role developer. Their timeout
+// is model.MaxObjectsTime plus Config.Timeout.
 type Objects struct{ c *Client }
 
-// List returns a page of objects, without their entries.
+// List returns a page of objects, without their entries (the stored values).
 func (s Objects) List(ctx context.Context, key string, q model.ObjectQuery) (model.ObjectPage, error) {
 	page, err := s.c.core.ListObjects(ctx, key, q)
 	if err != nil {
-		return page, outward(ctx, err)
+		return page, publicError(ctx, err)
 	}
 	return page, nil
 }
@@ -28,7 +28,7 @@ func (s Objects) List(ctx context.Context, key string, q model.ObjectQuery) (mod
 func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o model.Object, _ error) {
 	line, err := s.c.core.ObjectLine(ctx, key, ref)
 	if err != nil {
-		return o, outward(ctx, err)
+		return o, publicError(ctx, err)
 	}
 	if err := json.Unmarshal(line, &o); err != nil {
 		return o, fmt.Errorf("decode object %s: %w", ref.ID, err)
@@ -36,9 +36,9 @@ func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o mo
 	return o, nil
 }
 
-// Export writes all objects to w, as oprc-pm objects export does, and returns their number. The
-// output is whole only if Export returns no error. It has no time limit. With [InCluster], it lacks what
-// only other data grids have of the partitions that the chosen one holds.
+// Export writes all objects to w, as oprc-pm objects export does, and returns their number. The output is complete only
+// if Export returns no error. It has no time limit. With [InCluster], the partitions that the chosen cluster holds are
+// read only there, so objects of those partitions that only other data grids have are missing.
 func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Option) (int, error) {
 	return s.export(ctx, key, "", w, opts)
 }
@@ -56,7 +56,7 @@ func (s Objects) export(ctx context.Context, key, backup string, w io.Writer, op
 	}
 	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup, k.Query.Get("prefix"), k.Query["allow"]...)
 	if err != nil {
-		return 0, outward(ctx, err)
+		return 0, publicError(ctx, err)
 	}
 	defer func() { _ = export.Close() }() // only read
 	var end lastLine
@@ -85,7 +85,8 @@ func (l *lastLine) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// count returns the number of objects, if the export is whole. broken is why its transfer failed, or nil.
+// count returns the number of objects, or an error if the export is incomplete. broken is why the transfer failed, or
+// nil.
 func (l *lastLine) count(broken error) (int, error) {
 	var end struct {
 		Count *int   `json:"count"`
@@ -102,9 +103,9 @@ func (l *lastLine) count(broken error) (int, error) {
 	return *end.Count, nil
 }
 
-// Import writes up to model.MaxObjectsPerRequest objects, and reads each back. It goes on after an
-// object that fails, so check the result's Failed. A repetition does no harm. It takes [InCluster]
-// and [Overwrite].
+// Import writes up to model.MaxObjectsPerRequest objects, and verifies each by reading it back. It continues after an
+// object that fails, so check the result's Failed. It is safe to repeat an import. It accepts [InCluster] and
+// [Overwrite].
 func (s Objects) Import(ctx context.Context, key string, batch []model.Object, opts ...Option) (result model.ImportResult, _ error) {
 	k := write(http.MethodPost, useCluster|useOverwrite, nil, core.Deployments, key, "import")
 	if err := k.with(opts); err != nil {
@@ -116,7 +117,7 @@ func (s Objects) Import(ctx context.Context, key string, batch []model.Object, o
 	}
 	result, err := s.c.core.ImportObjects(ctx, key, k.Query.Get("cluster"), lines, k.Query.Has("overwrite"))
 	if err != nil {
-		return result, outward(ctx, err)
+		return result, publicError(ctx, err)
 	}
 	return result, nil
 }

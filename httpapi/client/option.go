@@ -15,7 +15,7 @@ import (
 // is sent.
 type Option struct {
 	name string
-	// use is what a call must support; 0 means that every call supports the option.
+	// use is the flag that a call must have to accept the option; 0 means that every call accepts it.
 	use uses
 	set func(*call)
 }
@@ -87,7 +87,7 @@ func IdempotencyKey(key string) Option {
 // Wait makes a call wait for the outcome, up to the given time. See [Result.Pending].
 func Wait(atMost time.Duration) Option {
 	return Option{"Wait", useWait, func(k *call) {
-		k.Wait = atMost
+		k.ExtraTimeout = atMost
 		k.Query.Set("wait", atMost.String())
 	}}
 }
@@ -104,8 +104,8 @@ func TakeOver() Option { return query(useTakeOver, "TakeOver", "take_over", "tru
 // Strict refuses a manifest with unknown fields, instead of warning about them.
 func Strict() Option { return query(useStrict, "Strict", "strict", "true") }
 
-// Allow makes a call in spite of the mistakes with these reasons. The Subjects of an [Error] with
-// model.ReasonMistake list them.
+// Allow lets a call go ahead that the server would refuse as a likely mistake. Such a refusal is an [Error] with
+// model.ReasonMistake, whose Subjects list the reasons to pass to Allow.
 func Allow(reasons ...string) Option {
 	return Option{"Allow", useAllow, func(k *call) { k.Query["allow"] = append(k.Query["allow"], reasons...) }}
 }
@@ -174,7 +174,7 @@ func (k *call) with(opts []Option) error {
 	return nil
 }
 
-// subject is the last name in the path.
+// subject returns the last segment of the path, which names the resource.
 func (k *call) subject() string {
 	name, err := url.PathUnescape(path.Base(k.Path))
 	if err != nil {

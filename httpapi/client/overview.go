@@ -14,8 +14,8 @@ import (
 
 // EventFilter selects events; empty fields select all.
 type EventFilter struct {
-	// Kind and Name select the events' subject; Kind is deployment, cluster, package or node. Calls
-	// that list the events of one object ignore them.
+	// Kind and Name select the events about one resource; Kind is deployment, cluster, package or node. Calls that list
+	// the events of one resource ignore both fields.
 	Kind, Name string
 	// Cluster selects the events about a cluster, and those of deployments that happened there. Calls
 	// that list the events of one object ignore it.
@@ -59,7 +59,7 @@ func (f EventFilter) query() url.Values {
 
 // Events returns the most recent events, oldest first. [Client.Watch] reports new ones.
 func (c *Client) Events(ctx context.Context, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
-	return whole[model.Event](ctx, c, read(filter.query(), core.Events), opts)
+	return listUnpaged[model.Event](ctx, c, read(filter.query(), core.Events), opts)
 }
 
 // Summary is the platform-wide state.
@@ -68,7 +68,7 @@ type Summary struct {
 	Backup   BackupSummary   `json:"backup"`
 }
 
-// FailoverSummary reports whether deployments are moved away from lost clusters.
+// FailoverSummary reports whether failover is suspended. Failover moves deployments away from lost clusters.
 type FailoverSummary = model.FailoverSummary
 
 // BackupSummary reports the age of the newest backup.
@@ -79,7 +79,7 @@ func (c *Client) Summary(ctx context.Context, opts ...Option) (Summary, error) {
 	return get[Summary](ctx, c, read(nil, "summary"), opts)
 }
 
-// Trends returns the control plane's figures of the last hour, minute by minute.
+// Trends returns the control plane's metrics of the last hour, minute by minute.
 func (c *Client) Trends(ctx context.Context) (model.Trends, error) {
 	return get[model.Trends](ctx, c, read(nil, "trends"), nil)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Packages are sets of classes and functions.
+// Packages has the calls for packages, which are sets of classes and functions.
 type Packages struct{ c *Client }
 
 // PackageFilter selects packages; empty fields select all.
@@ -44,7 +44,7 @@ type PackageSummary struct {
 	ResourceVersion uint64     `json:"resource_version"`
 	UpdatedAt       *time.Time `json:"updated_at"`
 	Classes         []string   `json:"classes"`
-	// Functions and Deployments are counts.
+	// Functions and Deployments are the numbers of the package's functions and deployments.
 	Functions    int      `json:"functions"`
 	Deployments  int      `json:"deployments"`
 	Dependencies []string `json:"dependencies"`
@@ -55,7 +55,8 @@ func (s Packages) Get(ctx context.Context, name string, opts ...Option) (model.P
 	return get[model.Package](ctx, s.c, read(nil, core.Packages, name), opts)
 }
 
-// Tree returns a package with its classes and the trees of its 100 worst deployments.
+// Tree returns a package with its classes, and with the resource trees of at most 100 of its deployments, chosen by the
+// worst state.
 func (s Packages) Tree(ctx context.Context, name string, opts ...Option) (model.ResourceNode, error) {
 	return get[model.ResourceNode](ctx, s.c, read(nil, core.Packages, name, "tree"), opts)
 }
@@ -136,7 +137,7 @@ func (s Packages) PlanDelete(ctx context.Context, name string, opts ...Option) (
 
 // PartFilter selects classes or functions; empty fields select all.
 type PartFilter struct {
-	// Package is the package that contains them.
+	// Package selects the classes or functions of this package.
 	Package string
 	// KeyPattern is a substring of the key.
 	KeyPattern string
@@ -148,10 +149,10 @@ func (f PartFilter) query() url.Values {
 
 // Classes reads the classes of packages; the key of each is PACKAGE.CLASS.
 func (s Packages) Classes(ctx context.Context, filter PartFilter, opts ...Option) iter.Seq2[model.Class, error] {
-	return whole[model.Class](ctx, s.c, read(filter.query(), core.Classes), opts)
+	return listUnpaged[model.Class](ctx, s.c, read(filter.query(), core.Classes), opts)
 }
 
 // Functions reads the functions of packages.
 func (s Packages) Functions(ctx context.Context, filter PartFilter, opts ...Option) iter.Seq2[model.Function, error] {
-	return whole[model.Function](ctx, s.c, read(filter.query(), core.Functions), opts)
+	return listUnpaged[model.Function](ctx, s.c, read(filter.query(), core.Functions), opts)
 }

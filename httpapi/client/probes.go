@@ -44,13 +44,13 @@ type StorageStatus struct {
 func probe[T any](ctx context.Context, c *Client, path string) (T, error) {
 	var value T
 	k := read(nil)
-	k.Path, k.Once = core.Path(path), true
+	k.Path, k.NoRetry = core.JoinPath(path), true
 	response, err := c.core.Do(ctx, k.Request)
 	if answered, ok := errors.AsType[*core.Error](err); ok && answered.Status == 503 && json.Unmarshal(answered.Body, &value) == nil {
 		return value, nil
 	}
 	if err != nil {
-		return value, outward(ctx, err)
+		return value, publicError(ctx, err)
 	}
 	return value, response.Decode(&value)
 }
@@ -65,7 +65,7 @@ func (s Nodes) Status(ctx context.Context) (NodeStatus, error) {
 	return probe[NodeStatus](ctx, s.c, "health")
 }
 
-// Live fails if the process does not respond.
+// Live calls this node's liveness probe. It returns an error if the process does not respond.
 func (s Nodes) Live(ctx context.Context) error {
 	_, err := probe[struct{}](ctx, s.c, "livez")
 	return err
@@ -74,20 +74,20 @@ func (s Nodes) Live(ctx context.Context) error {
 // Metrics reads the metrics of this node, as Prometheus does.
 func (s Nodes) Metrics(ctx context.Context) (string, error) {
 	k := read(nil)
-	k.Path = core.Path("metrics")
+	k.Path = core.JoinPath("metrics")
 	return s.c.text(ctx, k, nil)
 }
 
 // OpenAPI returns this node's API description.
 func (s Nodes) OpenAPI(ctx context.Context) (string, error) {
 	k := read(nil)
-	k.Path = core.Path("openapi.yaml")
+	k.Path = core.JoinPath("openapi.yaml")
 	return s.c.text(ctx, k, nil)
 }
 
 // Schema returns the JSON Schema of the files that Apply takes.
 func (s Nodes) Schema(ctx context.Context) (string, error) {
 	k := read(nil)
-	k.Path = core.Path("schema.json")
+	k.Path = core.JoinPath("schema.json")
 	return s.c.text(ctx, k, nil)
 }

@@ -14,12 +14,12 @@ type Projects struct{ c *Client }
 
 // List returns the projects that the caller may read, with their limits and usage.
 func (s Projects) List(ctx context.Context, opts ...Option) iter.Seq2[model.Project, error] {
-	return whole[model.Project](ctx, s.c, read(nil, "projects"), opts)
+	return listUnpaged[model.Project](ctx, s.c, read(nil, "projects"), opts)
 }
 
 // Create creates a project from its name and limits. It returns ErrConflict if the name is taken.
 func (s Projects) Create(ctx context.Context, p model.Project) (model.Project, error) {
-	return ordered[model.Project](ctx, s.c, struct {
+	return postOnce[model.Project](ctx, s.c, struct {
 		Name   string               `json:"name"`
 		Limits *model.ProjectLimits `json:"limits,omitempty"`
 	}{p.Name, p.Limits}, "projects")

@@ -8,71 +8,77 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Publishing describes a version of a publication.
+// Publishing holds the arguments of [Objects.Publish], which creates a new version of a publication.
 type Publishing struct {
-	// File has one object a line, as model.Object.AppendJSON writes it, or is an export.
+	// File has one object per line, as model.Object.AppendJSON writes it. It may also be the output of an export.
 	File []byte
-	// Selector chooses sites by their labels, as in region=north. If it is empty, a publication that exists keeps its own.
+	// Selector chooses sites by their labels, as in region=north. If it is empty, an existing publication keeps its
+	// selector.
 	Selector string
-	// DryRun only returns what would change.
+	// DryRun changes nothing, and returns what would change.
 	DryRun bool
-	// AllClusters clears the selector. It needs release 0.14, like MaxChange.
+	// AllClusters clears the selector, so that the publication goes to all sites. AllClusters and MaxChange need
+	// release 0.14.
 	AllClusters bool
-	// MaxChange refuses a file in which a number changes by more, as in price=30%. With discount=any, an entry's numbers may leap.
+	// MaxChange limits how much the numbers in an entry may differ from the previous version. With price=30%, a file is
+	// refused if a price changes by more than 30%. With discount=any, a discount may change by any amount.
 	MaxChange []string
-	// Allow has the reasons of the mistakes that are meant, as [Allow] has. A file that looks wrong is refused without them.
+	// Allow lists the reasons of likely mistakes that are intended, as the option [Allow] does. A file that looks wrong
+	// is refused unless its reasons are listed.
 	Allow []string
 }
 
-// Undoing describes the return to an earlier version of a publication.
+// Undoing holds the arguments of [Objects.UndoPublication], which goes back to an earlier version of a publication.
 type Undoing struct {
-	// ToVersion is one of PublicationStatus.History. With 0, each call goes back one more.
+	// ToVersion is the version to go back to, from PublicationStatus.History. With 0, each call goes back one more
+	// version.
 	ToVersion uint64
-	// Selector, AllClusters and Allow are those of [Publishing]. During a trial at some sites, an undo needs one of them.
+	// Selector, AllClusters and Allow mean the same as in [Publishing]. While the publication's selector leaves out
+	// sites that got earlier versions, an undo is refused unless one of these fields is set.
 	Selector    string
 	AllClusters bool
 	Allow       []string
-	// DryRun only returns what would change.
+	// DryRun changes nothing, and returns what would change.
 	DryRun bool
 }
 
-// Publish has the leader deliver a file to each matching site, now or when the site returns. It returns once the file
-// is stored; Publications tells the rest.
+// Publish asks the leader to deliver a file to each matching site. An offline site gets the file when it comes back.
+// Publish returns once the file is stored; use Publications to follow the delivery.
 func (s Objects) Publish(ctx context.Context, key, name string, p Publishing) (result model.PublishResult, _ error) {
 	k := write(http.MethodPut, 0, nil, core.Deployments, key, "publications", name)
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters, Allow: p.Allow, DryRun: p.DryRun}
+	asked := core.PublishRequest{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters, Allow: p.Allow, DryRun: p.DryRun}
 	result, _, err := s.c.core.PublishObjects(ctx, key, name, asked)
 	if err != nil {
-		return result, outward(ctx, err)
+		return result, publicError(ctx, err)
 	}
 	return result, nil
 }
 
-// UndoPublication publishes the objects of an earlier version as a new one, with null for the entries that were added since.
-// It needs release 0.14.
+// UndoPublication publishes the objects of an earlier version as a new version. Entries that were added since that
+// earlier version are set to null. It needs release 0.14.
 func (s Objects) UndoPublication(ctx context.Context, key, name string, u Undoing) (result model.PublishResult, _ error) {
 	k := write(http.MethodPost, 0, nil, core.Deployments, key, "publications", name, "undo")
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	asked := core.Publishing{Selector: u.Selector, AllSites: u.AllClusters, Allow: u.Allow, DryRun: u.DryRun}
+	asked := core.PublishRequest{Selector: u.Selector, AllSites: u.AllClusters, Allow: u.Allow, DryRun: u.DryRun}
 	result, _, err := s.c.core.UndoPublication(ctx, key, name, u.ToVersion, asked)
 	if err != nil {
-		return result, outward(ctx, err)
+		return result, publicError(ctx, err)
 	}
 	return result, nil
 }
 
-// Publications lists those of a deployment, with the sites that lack them. A viewer may call it. With [InCluster],
-// it counts and names only that site.
+// Publications lists a deployment's publications, with the sites that lack them. The viewer role is enough. With
+// [InCluster], it counts and names only that site.
 func (s Objects) Publications(ctx context.Context, key string, opts ...Option) ([]model.PublicationStatus, error) {
 	return get[[]model.PublicationStatus](ctx, s.c, write(http.MethodGet, useCluster, nil, core.Deployments, key, "publications"), opts)
 }
 
-// RemovePublication ends the deliveries of a publication, and returns what it was. It deletes no object.
+// RemovePublication stops delivering a publication, and returns the removed publication. It deletes no object.
 func (s Objects) RemovePublication(ctx context.Context, key, name string, opts ...Option) (model.Publication, error) {
 	return get[model.Publication](ctx, s.c, write(http.MethodDelete, 0, nil, core.Deployments, key, "publications", name), opts)
 }

@@ -25,15 +25,15 @@ type RecordFilter struct {
 // last.
 func (s Records) List(ctx context.Context, filter RecordFilter, opts ...Option) iter.Seq2[model.DeploymentRecord, error] {
 	k := read(set(url.Values{}, "cluster", filter.Cluster, "package_name", filter.Package, "class_key", filter.Class,
-		"environment", filter.Environment, "status", filter.Status), core.Records)
+		"environment", filter.Environment, "status", filter.Status), core.DeploymentRecords)
 	k.uses, k.partial = 0, true
-	return whole[model.DeploymentRecord](ctx, s.c, k, opts)
+	return listUnpaged[model.DeploymentRecord](ctx, s.c, k, opts)
 }
 
 // Get returns a unit's record, by its id or its deployment's key. It searches all clusters, or one
 // with [InCluster].
 func (s Records) Get(ctx context.Context, id string, opts ...Option) (model.DeploymentRecord, error) {
-	k := read(nil, core.Records, id)
+	k := read(nil, core.DeploymentRecords, id)
 	k.uses = useCluster
 	return get[model.DeploymentRecord](ctx, s.c, k, opts)
 }
@@ -60,12 +60,12 @@ func (s Records) Status(ctx context.Context, id string, opts ...Option) (Status,
 	return get[Status](ctx, s.c, k, opts)
 }
 
-// Topology is a graph of what is deployed where.
+// Topology returns a graph of what is deployed where.
 func (s Records) Topology(ctx context.Context, opts ...Option) (model.TopologySnapshot, error) {
 	return get[model.TopologySnapshot](ctx, s.c, read(nil, "topology"), opts)
 }
 
-// DataPlane is a graph of a cluster's data plane, as its CRM sees it.
+// DataPlane returns a graph of a cluster's data plane, as its CRM sees it.
 func (s Records) DataPlane(ctx context.Context, cluster string) (model.TopologySnapshot, error) {
 	return get[model.TopologySnapshot](ctx, s.c, read(set(url.Values{"source": {"zenoh"}}, "cluster", cluster), "topology"), nil)
 }

@@ -27,7 +27,7 @@ func (s Deployments) RestartFunctionsIn(ctx context.Context, key, cluster string
 }
 
 func (s Deployments) restartFunctions(ctx context.Context, key string, opts ...Option) (model.FunctionRestart, error) {
-	restart, err := get[model.FunctionRestart](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, core.RestartFunctions), opts)
+	restart, err := get[model.FunctionRestart](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, core.ActionRestartFunctions), opts)
 	for _, one := range restart.Clusters {
 		if one.State == model.RestartFailed {
 			err = errors.Join(err, fmt.Errorf("%w in cluster %s: %s", ErrNotRestarted, one.Cluster, one.Message))
@@ -36,12 +36,12 @@ func (s Deployments) restartFunctions(ctx context.Context, key string, opts ...O
 	return restart, err
 }
 
-// FunctionRestart tells how far each cluster is with the last restart that it accepted.
+// FunctionRestart returns each cluster's progress with the last restart of functions that it accepted.
 func (s Deployments) FunctionRestart(ctx context.Context, key string) (model.FunctionRestart, error) {
-	return get[model.FunctionRestart](ctx, s.c, read(nil, core.Deployments, key, core.RestartFunctions), nil)
+	return get[model.FunctionRestart](ctx, s.c, read(nil, core.Deployments, key, core.ActionRestartFunctions), nil)
 }
 
 // FunctionRestartIn is FunctionRestart for one cluster.
 func (s Deployments) FunctionRestartIn(ctx context.Context, key, cluster string) (model.FunctionRestart, error) {
-	return get[model.FunctionRestart](ctx, s.c, read(url.Values{"cluster": {cluster}}, core.Deployments, key, core.RestartFunctions), nil)
+	return get[model.FunctionRestart](ctx, s.c, read(url.Values{"cluster": {cluster}}, core.Deployments, key, core.ActionRestartFunctions), nil)
 }

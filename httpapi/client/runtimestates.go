@@ -24,7 +24,7 @@ func (s RuntimeStates) List(ctx context.Context, opts ...Option) iter.Seq2[model
 
 // Put creates or replaces a runtime state.
 func (s RuntimeStates) Put(ctx context.Context, state model.RuntimeState, opts ...Option) (Result, error) {
-	body, err := core.ObjectOf(model.EncodeRuntimeState(state))
+	body, err := core.WrapInBraces(model.EncodeRuntimeState(state))
 	if err != nil {
 		return Result{}, err
 	}

@@ -37,7 +37,8 @@ type WatchFilter struct {
 type Change struct {
 	Index uint64
 	Kind  Kind
-	// Key is the name of a package or cluster, the key of a deployment, DEPLOYMENT/ID of a unit.
+	// Key identifies the document. It is the name of a package or a cluster, the key of a deployment, or DEPLOYMENT/ID
+	// for a unit.
 	Key     string
 	Deleted bool
 	// Document is the JSON that Get would return, or nil if the document was deleted.
@@ -68,11 +69,11 @@ func (c *Client) Watch(ctx context.Context, filter WatchFilter) iter.Seq2[Change
 		}
 		w := c.core.Watch(ctx, filter.Since, kinds...)
 		defer w.Close()
-		w.Deployment, w.Patient = filter.Deployment, true
+		w.Deployment, w.RetryForever = filter.Deployment, true
 		for {
 			change, err := w.Next()
 			if err != nil {
-				yield(Change{}, outward(ctx, err))
+				yield(Change{}, publicError(ctx, err))
 				return
 			}
 			if !yield(Change{

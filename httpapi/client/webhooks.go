@@ -13,10 +13,10 @@ type Webhooks struct{ c *Client }
 
 // List returns the status of each webhook, as the leader knows it.
 func (s Webhooks) List(ctx context.Context) iter.Seq2[model.WebhookStatus, error] {
-	return whole[model.WebhookStatus](ctx, s.c, read(nil, "webhooks"), nil)
+	return listUnpaged[model.WebhookStatus](ctx, s.c, read(nil, "webhooks"), nil)
 }
 
 // Test sends a test event to a webhook, and returns the result.
 func (s Webhooks) Test(ctx context.Context, name string) (model.WebhookTest, error) {
-	return get[model.WebhookTest](ctx, s.c, order(nil, "webhooks", name, "test"), nil)
+	return get[model.WebhookTest](ctx, s.c, nonRetryable(nil, "webhooks", name, "test"), nil)
 }

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// drainIdle stops a drain when no more data arrives. A sender may pause for a round trip of a
-	// slow link, or wait for a processor. drainTotal stops the drain in any case.
+	// drainIdle is how long Drain waits for more data; a sender may pause for a round trip of a slow link, or wait for
+	// a processor. drainTotal limits the whole duration of Drain.
 	drainIdle  = time.Second
 	drainTotal = 5 * time.Second
 )
@@ -30,7 +30,8 @@ func Drain(conn net.Conn) {
 	}
 }
 
-// ResetOnClose makes closing a connection look like a failure to the client.
+// ResetOnClose makes the connection end with a TCP reset, so that the client sees a failure and not a complete
+// response.
 func ResetOnClose(conn net.Conn) {
 	if c := Of(conn); c != nil {
 		conn = c.Conn

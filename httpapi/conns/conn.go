@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// Conn is a connection whose deadlines are cheap to move. Each request moves them three times,
-// usually to slightly later, and updating the runtime each time would be a twentieth of the cost of
-// reading a document. So the armed deadline, which the runtime knows, may be earlier than the
-// requested one, but never later. If it interrupts a call too soon, it is armed again. Callers see
-// only the deadline that they requested.
+// Conn is a net.Conn whose deadlines are cheap to change. Each request changes them three times, usually to a slightly
+// later time, and passing each change to the Go runtime would add a twentieth to the cost of reading a document. Conn
+// therefore leaves an earlier deadline in place when a later one is requested. If the earlier deadline interrupts a
+// read or a write, Conn sets the requested deadline and repeats the call. Callers see only the deadline that they
+// requested.
 type Conn struct {
 	net.Conn
 	read, write lazyDeadline
-	// Crowding is set before the connection is served. Afterwards only the goroutine that serves
-	// the connection may use it.
-	Crowding Crowding
-	// by is when the first request of a crowded connection must have arrived.
-	by time.Time
-	// Exposed is true if another machine could eavesdrop on the connection. It is also set before
-	// the connection is served.
+	// ExceededLimit says which connection limit this connection exceeds, if any. It is set before the connection is
+	// served. Afterwards only the goroutine that serves the connection may use it.
+	ExceededLimit ExceededLimit
+	// firstRequestDeadline is when the first request must have arrived, if the connection exceeds a limit.
+	firstRequestDeadline time.Time
+	// Exposed is true if the connection has no TLS and its peer is not on loopback, so that another machine could
+	// eavesdrop. It is set before the connection is served.
 	Exposed bool
 }
 
@@ -43,8 +43,8 @@ func Of(c net.Conn) *Conn {
 
 // SetReadDeadline implements net.Conn.
 func (c *Conn) SetReadDeadline(t time.Time) error {
-	if c.Crowding != Uncrowded && (t.IsZero() || t.After(c.by)) {
-		t = c.by
+	if c.ExceededLimit != WithinLimits && (t.IsZero() || t.After(c.firstRequestDeadline)) {
+		t = c.firstRequestDeadline
 	}
 	return c.read.set(t)
 }
@@ -61,7 +61,7 @@ func (c *Conn) SetDeadline(t time.Time) error {
 func (c *Conn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
-		if n > 0 || !c.read.early(err) {
+		if n > 0 || !c.read.expiredEarly(err) {
 			return n, err
 		}
 	}
@@ -73,13 +73,13 @@ func (c *Conn) Write(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Write(b[written:])
 		written += n
-		if !c.write.early(err) {
+		if !c.write.expiredEarly(err) {
 			return written, err
 		}
 	}
 }
 
-// SetKeepAlive exists because the server looks for a method with this name.
+// SetKeepAlive turns TCP keep-alives on or off. fasthttp looks for a method with this name.
 func (c *Conn) SetKeepAlive(on bool) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlive(on)
@@ -87,7 +87,7 @@ func (c *Conn) SetKeepAlive(on bool) error {
 	return nil
 }
 
-// SetKeepAlivePeriod goes with SetKeepAlive.
+// SetKeepAlivePeriod sets the interval of TCP keep-alives. fasthttp looks for it together with SetKeepAlive.
 func (c *Conn) SetKeepAlivePeriod(d time.Duration) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlivePeriod(d)
@@ -95,17 +95,18 @@ func (c *Conn) SetKeepAlivePeriod(d time.Duration) error {
 	return nil
 }
 
-// lazyDeadline is the deadline of one direction.
+// lazyDeadline is the read deadline or the write deadline of a Conn. It passes a later deadline to the Go runtime only
+// when the earlier one has expired.
 type lazyDeadline struct {
 	arm func(time.Time) error
-	// exact makes every requested deadline go to the runtime immediately.
+	// exact turns the optimization off: every requested deadline is passed to the Go runtime immediately.
 	exact bool
 
-	// mu guards the fields below. It is held while the deadline is armed, which never blocks, so
-	// that the last request wins.
+	// mu guards the fields below. It is held during the call of arm, which never blocks, so that the deadline that was
+	// requested last is the one that applies.
 	mu sync.Mutex
-	// wanted is the requested deadline, and armed is the one that the runtime knows. Zero means no
-	// deadline.
+	// wanted is the deadline that the caller requested, and armed is the deadline that is set in the Go runtime. Zero
+	// means no deadline.
 	wanted, armed time.Time
 }
 
@@ -130,9 +131,9 @@ func (d *lazyDeadline) rearm() error {
 	return err
 }
 
-// early reports whether a call timed out before its requested deadline. If so, it arms that
-// deadline, and the caller must repeat the call.
-func (d *lazyDeadline) early(err error) bool {
+// expiredEarly reports whether a read or write timed out before the requested deadline. If so, it sets the requested
+// deadline in the Go runtime, and the caller must repeat the read or write.
+func (d *lazyDeadline) expiredEarly(err error) bool {
 	if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// refusalTimeout is the timeout for writing a refusal, which fits in a new connection's buffer.
+// refusalTimeout is the timeout for writing the response that refuses a connection. That response fits in a new
+// connection's send buffer.
 const refusalTimeout = time.Second
 
-// Wrap returns a listener whose TCP and TLS connections have a Conn. It closes connections beyond
-// the spare ones, after writing refusal to those without TLS. (fasthttp's own limit cannot change
-// once it starts serving.)
+// Wrap returns a listener that wraps each TCP or TLS connection in a Conn. When the table's limit and its spareConns
+// are used up, the listener closes new connections; on a connection without TLS, it first writes refusal. (fasthttp's
+// own limit cannot change once it starts serving.)
 func (c *Table) Wrap(l net.Listener, refusal string) net.Listener {
 	return listener{Listener: l, table: c, refusal: refusal}
 }
@@ -32,7 +33,7 @@ func (l listener) Accept() (net.Conn, error) {
 		if c = wrap(c); !l.table.full() {
 			return c, nil
 		}
-		// Over TLS, the response would have to wait for the client's handshake.
+		// A TLS connection gets no refusal, because writing it would have to wait for the client's handshake.
 		if _, plain := c.(*Conn); plain && c.SetWriteDeadline(time.Now().Add(refusalTimeout)) == nil {
 			_, _ = c.Write([]byte(l.refusal))
 		}

@@ -12,8 +12,8 @@ import (
 const (
 	// spareConns is the number of connections accepted beyond the limit.
 	spareConns = 64
-	// sparePatience is how long a connection beyond the limit has to send its request.
-	sparePatience = 5 * time.Second
+	// spareRequestTimeout is how long a connection beyond the limit has to send its request.
+	spareRequestTimeout = 5 * time.Second
 )
 
 // Table counts a server's connections against its limits, and tracks what must be closed when a
@@ -26,20 +26,20 @@ type Table struct {
 	listeners []net.Listener
 	// open maps each connection to its client's address.
 	open map[net.Conn]netip.Addr
-	// most limits the connections in total, and mostOfOne per address; 0 means no limit.
-	most, mostOfOne int
-	ofOne           map[netip.Addr]int
-	// none is closed when open becomes empty. It is nil while nothing waits for that.
-	none chan struct{}
+	// maxConns limits the connections in total, and maxPerAddr limits them per client address; 0 means no limit.
+	maxConns, maxPerAddr int
+	countByAddr          map[netip.Addr]int
+	// allClosed is closed when the last open connection is removed. It is nil while nobody waits for that.
+	allClosed chan struct{}
 }
 
-// Bound sets the connection limits, in total and per address. Open connections stay open.
-func (c *Table) Bound(most, mostOfOne int) {
+// SetLimits sets the connection limits, in total and per address. Open connections stay open.
+func (c *Table) SetLimits(most, mostOfOne int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.most, c.mostOfOne = most, mostOfOne
-	// Addresses are counted only if mostOfOne is set.
-	c.ofOne = map[netip.Addr]int{}
+	c.maxConns, c.maxPerAddr = most, mostOfOne
+	// Count the addresses again, because they are counted only while there is a limit per address.
+	c.countByAddr = map[netip.Addr]int{}
 	for conn := range c.open {
 		c.open[conn] = c.count(conn)
 	}
@@ -49,13 +49,13 @@ func (c *Table) Bound(most, mostOfOne int) {
 func (c *Table) full() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.most > 0 && len(c.open) >= c.most+spareConns
+	return c.maxConns > 0 && len(c.open) >= c.maxConns+spareConns
 }
 
 // count adds a connection to the count for its client's address and returns that address, if there
 // is a limit per address. mu must be held.
 func (c *Table) count(conn net.Conn) netip.Addr {
-	if c.mostOfOne <= 0 {
+	if c.maxPerAddr <= 0 {
 		return netip.Addr{}
 	}
 	addr, ok := conn.RemoteAddr().(*net.TCPAddr)
@@ -63,12 +63,12 @@ func (c *Table) count(conn net.Conn) netip.Addr {
 		return netip.Addr{}
 	}
 	from := addr.AddrPort().Addr().Unmap()
-	c.ofOne[from]++
+	c.countByAddr[from]++
 	return from
 }
 
-// Listen registers l. It returns false after CloseListeners.
-func (c *Table) Listen(l net.Listener) bool {
+// AddListener registers l, so that CloseListeners closes it. It returns false if CloseListeners was already called.
+func (c *Table) AddListener(l net.Listener) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
@@ -85,32 +85,32 @@ func (c *Table) CloseListeners() {
 	c.listeners = nil
 	c.mu.Unlock()
 	for _, l := range listeners {
-		// The only possible error is that it is already closed.
+		// The only possible error is that the listener is already closed.
 		_ = l.Close()
 	}
 }
 
-// Crowding identifies the limit that a connection exceeds.
-type Crowding uint8
+// ExceededLimit identifies the limit that a connection exceeds.
+type ExceededLimit uint8
 
 const (
-	// Uncrowded connections are served as usual.
-	Uncrowded Crowding = iota
-	// CrowdedByOne means that the client's address has too many connections.
-	CrowdedByOne
-	// Crowded means that the server has too many connections.
-	Crowded
+	// WithinLimits means that the connection exceeds no limit, and is served as usual.
+	WithinLimits ExceededLimit = iota
+	// OverAddressLimit means that the client's address has too many connections.
+	OverAddressLimit
+	// OverTotalLimit means that the server has too many connections.
+	OverTotalLimit
 )
 
-// Add registers a connection before it is served, and sets its Crowding.
+// Add registers a connection before it is served, and sets its ExceededLimit.
 func (c *Table) Add(conn net.Conn) {
 	crowding := c.add(conn)
-	if lazy := Of(conn); lazy != nil && crowding != Uncrowded {
-		lazy.Crowding, lazy.by = crowding, time.Now().Add(sparePatience)
+	if lazy := Of(conn); lazy != nil && crowding != WithinLimits {
+		lazy.ExceededLimit, lazy.firstRequestDeadline = crowding, time.Now().Add(spareRequestTimeout)
 	}
 }
 
-func (c *Table) add(conn net.Conn) Crowding {
+func (c *Table) add(conn net.Conn) ExceededLimit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == nil {
@@ -119,12 +119,12 @@ func (c *Table) add(conn net.Conn) Crowding {
 	from := c.count(conn)
 	c.open[conn] = from
 	switch {
-	case c.most > 0 && len(c.open) > c.most:
-		return Crowded
-	case c.mostOfOne > 0 && c.ofOne[from] > c.mostOfOne:
-		return CrowdedByOne
+	case c.maxConns > 0 && len(c.open) > c.maxConns:
+		return OverTotalLimit
+	case c.maxPerAddr > 0 && c.countByAddr[from] > c.maxPerAddr:
+		return OverAddressLimit
 	}
-	return Uncrowded
+	return WithinLimits
 }
 
 // Remove forgets a connection.
@@ -132,28 +132,28 @@ func (c *Table) Remove(conn net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from, there := c.open[conn]; there && from.IsValid() {
-		if c.ofOne[from]--; c.ofOne[from] == 0 {
-			delete(c.ofOne, from)
+		if c.countByAddr[from]--; c.countByAddr[from] == 0 {
+			delete(c.countByAddr, from)
 		}
 	}
 	delete(c.open, conn)
-	if len(c.open) == 0 && c.none != nil {
-		close(c.none)
-		c.none = nil
+	if len(c.open) == 0 && c.allClosed != nil {
+		close(c.allClosed)
+		c.allClosed = nil
 	}
 }
 
-// Gone returns a channel that is closed once no connection is open.
-func (c *Table) Gone() <-chan struct{} {
+// AllClosed returns a channel that is closed once no connection is open.
+func (c *Table) AllClosed() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	none := c.none
+	none := c.allClosed
 	if none == nil {
 		none = make(chan struct{})
 		if len(c.open) == 0 {
 			close(none)
 		} else {
-			c.none = none
+			c.allClosed = none
 		}
 	}
 	return none

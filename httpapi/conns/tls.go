@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// maxDiscarded limits how much of a plain request is read on a TLS port.
+// maxDiscarded limits how many bytes are read and discarded when a client sends plain HTTP to a TLS port.
 const maxDiscarded = 64 << 10
 
 // secureConn is a TLS connection. Its Conn sits above the encryption, not below, so code that
@@ -26,7 +26,7 @@ func newSecureConn(c *tls.Conn) *secureConn {
 	return &secureConn{Conn: lazy, session: c}
 }
 
-// Handshake is called by the library, under a request's deadlines. A client that speaks plain HTTP
+// Handshake runs the TLS handshake. fasthttp calls it with a request's deadlines set. A client that speaks plain HTTP
 // gets an explanation in plain HTTP.
 func (c *secureConn) Handshake() error {
 	err := c.session.Handshake()
@@ -45,8 +45,7 @@ func looksLikeHTTP(header [5]byte) bool {
 	return slices.Contains([]string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "OPTIO"}, string(header[:]))
 }
 
-// ConnectionState exposes the client's certificate. The library also uses this method to detect
-// TLS.
+// ConnectionState exposes the client's certificate. fasthttp also uses this method to detect TLS.
 func (c *secureConn) ConnectionState() tls.ConnectionState { return c.session.ConnectionState() }
 
 // tcpOf returns the TCP connection below a Conn, or nil for other kinds of connections.

@@ -56,9 +56,11 @@ type Config struct {
 	DialTLS func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TrustHint tells the user how to configure the CA when a server's certificate is not trusted.
 	TrustHint string
-	// WarnOfToken, if set, gets the text of each model.HeaderTokenWarning. Streams don't call it.
-	WarnOfToken func(text string)
-	// Progress, if set, is told every ten seconds how far a node has come with a merge of changes.
+	// OnTokenWarning, if set, is called with the text of each model.HeaderTokenWarning header, which says that the
+	// token expires soon. It is not called for streamed responses.
+	OnTokenWarning func(text string)
+	// Progress, if set, is called about every ten seconds with a progress message, while a node merges a backup of
+	// objects with the later changes.
 	Progress func(text string)
 	// UserAgent is sent with every request.
 	UserAgent string
@@ -67,32 +69,32 @@ type Config struct {
 	// AttemptTimeout limits one request, so that a server that accepts the connection but never
 	// responds does not use up Timeout.
 	AttemptTimeout time.Duration
-	// RefusedRounds is how often all servers are tried while every one refuses the connection. In
-	// that case no server is running that could become ready.
-	RefusedRounds int
+	// MaxRefusedRounds is how many times the whole list of servers is tried while every server refuses the connection.
+	// The client then gives up before Timeout, because no server is running that could become ready.
+	MaxRefusedRounds int
 }
 
 // DefaultConfig returns the settings for one server on this host.
 func DefaultConfig() Config {
 	return Config{
-		Servers:        []string{"http://127.0.0.1:8080"},
-		TrustHint:      "name the file of its certificate authority with --ca-file or OPRC_CA_FILE",
-		UserAgent:      "oprc-pm",
-		Timeout:        30 * time.Second,
-		AttemptTimeout: 15 * time.Second,
-		RefusedRounds:  5,
+		Servers:          []string{"http://127.0.0.1:8080"},
+		TrustHint:        "name the file of its certificate authority with --ca-file or OPRC_CA_FILE",
+		UserAgent:        "oprc-pm",
+		Timeout:          30 * time.Second,
+		AttemptTimeout:   15 * time.Second,
+		MaxRefusedRounds: 5,
 	}
 }
 
 // Client calls the API. It is safe for concurrent use.
 type Client struct {
 	cfg Config
-	// servers are the URLs without credentials, which must never be shown; reached holds how to
-	// connect to each.
-	servers []string
-	reached map[string]endpoint
-	http    *http.Client
-	// owned is set if this package created http, so Close must close it.
+	// servers holds the base URLs, stripped of credentials because these must never be shown. endpoints maps each URL
+	// to the way to connect to it.
+	servers   []string
+	endpoints map[string]endpoint
+	http      *http.Client
+	// owned is true if this package created the http.Client. Close then closes its idle connections.
 	owned bool
 	// pageBytes and stall default to the constants pageBytes and stallTimeout; tests override them.
 	pageBytes int
@@ -103,7 +105,7 @@ type Client struct {
 
 // New creates a client. It does no I/O.
 func New(cfg Config) (*Client, error) {
-	c := &Client{cfg: cfg, http: cfg.HTTP, reached: map[string]endpoint{}, pageBytes: pageBytes, stall: stallTimeout}
+	c := &Client{cfg: cfg, http: cfg.HTTP, endpoints: map[string]endpoint{}, pageBytes: pageBytes, stall: stallTimeout}
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConnsPerHost = 64
@@ -117,7 +119,7 @@ func New(cfg Config) (*Client, error) {
 		}
 		transport.DialTLSContext = cfg.DialTLS
 		// A redirect could resend a write as a different request.
-		c.http = &http.Client{Transport: transport, CheckRedirect: stay}
+		c.http = &http.Client{Transport: transport, CheckRedirect: refuseRedirects}
 		c.owned = true
 	}
 	for _, text := range cfg.Servers {
@@ -126,7 +128,7 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 		c.servers = append(c.servers, name)
-		c.reached[name] = s
+		c.endpoints[name] = s
 	}
 	if len(c.servers) == 0 {
 		return nil, errors.New("no server is given")
@@ -139,7 +141,7 @@ func (c *Client) Close() {
 	if c.owned {
 		c.http.CloseIdleConnections()
 	}
-	for _, s := range c.reached {
+	for _, s := range c.endpoints {
 		if s.owned {
 			s.http.CloseIdleConnections()
 		}
@@ -177,29 +179,29 @@ func withoutCredentials(text string) string {
 // Request is one call. A Body is JSON, unless Header has another Content-Type.
 type Request struct {
 	Method string
-	// Path begins with a slash; its segments are escaped (see Path).
+	// Path begins with a slash; its segments are escaped (see JoinPath).
 	Path   string
 	Query  url.Values
 	Body   []byte
 	Header http.Header
-	// Wait is extra time for a request that asks the server to wait.
-	Wait time.Duration
-	// IdempotencyKey of a write; empty means a random one, or none with Once and NotTwice.
+	// ExtraTimeout is added to the client's timeouts, for a request that takes long or asks the server to wait.
+	ExtraTimeout time.Duration
+	// IdempotencyKey is sent with a write. If it is empty, a random key is used, or no key if NoRetry or AtMostOnce is
+	// set.
 	IdempotencyKey string
-	// Once disables retries.
-	Once bool
-	// NotTwice disables retries once the request may have been executed, because a second execution
+	// NoRetry disables retries.
+	NoRetry bool
+	// AtMostOnce disables retries once the request may have been executed, because a second execution
 	// would give a different response.
-	NotTwice bool
-	// runsMethod makes NotTwice stricter. A proxy answers 502 or 503 also if the node died in the
-	// middle of the request, so that is an unknown outcome too. Other requests go on to the next
-	// server, because the proxy has usually sent nothing, and a repetition does little harm.
+	AtMostOnce bool
+	// runsMethod marks a call of a class's method, and makes AtMostOnce stricter: a 502 or 503 from a proxy also counts
+	// as an unknown outcome, because the node may have died in the middle of the request. Other requests are retried on
+	// the next server, because the proxy has usually forwarded nothing, and a repetition does little harm.
 	runsMethod bool
 	// onlyReads marks a POST that changes nothing, so that its outcome is never unknown.
 	onlyReads bool
-	// each makes sure that every server is tried, even if an earlier one was silent for the whole
-	// timeout.
-	each bool
+	// tryEveryServer makes sure that every server is tried, even if an earlier one was silent for the whole timeout.
+	tryEveryServer bool
 	// maxAnswer limits the response, in bytes; 0 means maxAnswerBytes.
 	maxAnswer int
 }
@@ -220,8 +222,8 @@ func (r *Response) Decode(into any) error {
 	return nil
 }
 
-// Path escapes segments and joins them into a path.
-func Path(segments ...string) string {
+// JoinPath escapes segments and joins them into a path.
+func JoinPath(segments ...string) string {
 	var path strings.Builder
 	for _, segment := range segments {
 		path.WriteByte('/')
@@ -235,12 +237,12 @@ func Path(segments ...string) string {
 func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	if c.cfg.Timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.cfg.Timeout+r.Wait)
+		ctx, cancel = context.WithTimeout(ctx, c.cfg.Timeout+r.ExtraTimeout)
 		defer cancel()
 	}
 	// When a reused connection breaks, net/http itself resends any request that has an idempotency
 	// key. So a request that must not be sent twice gets no key.
-	if r.IdempotencyKey == "" && r.Method != http.MethodGet && !r.Once && !r.NotTwice {
+	if r.IdempotencyKey == "" && r.Method != http.MethodGet && !r.NoRetry && !r.AtMostOnce {
 		r.IdempotencyKey = rand.Text()
 	}
 	r.Query = asStored(r)
@@ -252,17 +254,17 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	return response, err
 }
 
-// failure builds the error for one attempt, and records in sent whether a write may have been
-// applied. Once that is possible, a later attempt that changed nothing must not claim that nothing
-// was changed.
+// failure builds the error for one attempt, and sets *sent if a write may have been applied. Once *sent is true, the
+// error of a later attempt must not claim that nothing was changed, so it becomes unknown_outcome.
 func (c *Client) failure(err error, r Request, sent *bool) error {
 	if errors.As(err, new(*credentialError)) {
 		return err
 	}
 	if answered, ok := errors.AsType[*Error](err); ok {
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
-		// A full disk, too, only shows that this attempt changed nothing.
-		changedNothing := again(answered) || answered.Code == model.CodeDiskFull
+		// Like a retryable error, disk_full only shows that this attempt changed nothing. An earlier attempt may still
+		// have succeeded.
+		changedNothing := isRetryable(answered) || answered.Code == model.CodeDiskFull
 		if *sent && changedNothing && answered.Code != model.CodeUnknownOutcome {
 			answered.Code = model.CodeUnknownOutcome
 			answered.Message += " (an earlier attempt may have made the change)"
@@ -270,27 +272,27 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 		return answered
 	}
 	*sent = *sent || r.Method != http.MethodGet && !r.onlyReads && !notDialled(err)
-	return &UnreachableError{Servers: c.servers, Err: c.plain(err), Sent: *sent, runsMethod: r.runsMethod}
+	return &UnreachableError{Servers: c.servers, Err: c.plain(err), MayHaveArrived: *sent, runsMethod: r.runsMethod}
 }
 
 // once sends a request to one server.
 func (c *Client) once(ctx context.Context, server string, r Request) (*Response, error) {
 	if c.cfg.AttemptTimeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.cfg.AttemptTimeout+r.Wait)
+		ctx, cancel = context.WithTimeout(ctx, c.cfg.AttemptTimeout+r.ExtraTimeout)
 		defer cancel()
 	}
 	request, err := c.newRequest(ctx, server, r)
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.reached[server].http.Do(request)
+	response, err := c.endpoints[server].http.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
-	if warning := response.Header.Get(model.HeaderTokenWarning); warning != "" && c.cfg.WarnOfToken != nil {
-		c.cfg.WarnOfToken(warning)
+	if warning := response.Header.Get(model.HeaderTokenWarning); warning != "" && c.cfg.OnTokenWarning != nil {
+		c.cfg.OnTokenWarning(warning)
 	}
 	limit := cmp.Or(r.maxAnswer, maxAnswerBytes)
 	body, err := io.ReadAll(io.LimitReader(response.Body, int64(limit)+1))
@@ -300,7 +302,8 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 	if len(body) > limit {
 		return nil, &Error{Status: response.StatusCode, Server: server, Code: model.CodeTooLarge, Message: "the answer is too large; use a limit"}
 	}
-	// The payload of a method that failed is a result, and must never be read as an error of the API.
+	// A response with the call status header comes from a class's method. Even if the method failed, its payload is a
+	// result, and must not be parsed as an error of the API.
 	if (response.StatusCode < 200 || response.StatusCode > 299) && response.Header.Get(model.HeaderCallStatus) == "" {
 		answered := errorFrom(server, response, body)
 		if r.runsMethod && answered.Code == model.CodeUnavailable && !refusedByNode(answered, body) {
@@ -313,7 +316,7 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 }
 
 func (c *Client) newRequest(ctx context.Context, server string, r Request) (*http.Request, error) {
-	to := c.reached[server]
+	to := c.endpoints[server]
 	target := to.base + r.Path
 	if len(r.Query) > 0 {
 		target += "?" + r.Query.Encode()
@@ -343,7 +346,7 @@ func (c *Client) newRequest(ctx context.Context, server string, r Request) (*htt
 	return request, nil
 }
 
-// notDialled reports whether the request cannot have been sent.
+// notDialled reports whether err shows that no connection was established, so that the request cannot have been sent.
 func notDialled(err error) bool {
 	var op *net.OpError
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &op) && op.Op == "dial" ||
@@ -364,12 +367,13 @@ func (c *Client) plain(err error) error {
 	return err
 }
 
-// backoff grows with each round through the servers, with jitter. It takes the server's Retry-After
-// into account.
+// backoff returns the delay before the next round of attempts. The delay grows with each round, has jitter, and takes
+// the server's Retry-After into account.
 func backoff(round int, err error) time.Duration {
 	delay := wait.Backoff(round-1, backoffMin, backoffMax)
 	if answered, ok := errors.AsType[*Error](err); ok && answered.RetryAfter > 0 {
-		// Retry-After can't be less than a second, but an election is usually over sooner.
+		// Retry-After has a resolution of one second, but an election is usually over sooner, so the client may wait
+		// less.
 		delay = min(max(delay, answered.RetryAfter/4), answered.RetryAfter)
 	}
 	return delay/2 + mathrand.N(delay/2+1)

@@ -229,10 +229,10 @@ func TestServersAreTriedInTurn(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	dead := refusing(t)
-	c := newClient(t, func(cfg *Config) { cfg.RefusedRounds = 2 }, dead, dead)
+	c := newClient(t, func(cfg *Config) { cfg.MaxRefusedRounds = 2 }, dead, dead)
 	_, err := c.GetPackage(t.Context(), "p")
 	var unreachable *UnreachableError
-	if !errors.As(err, &unreachable) || unreachable.Sent || model.CodeOf(err) != model.CodeUnavailable {
+	if !errors.As(err, &unreachable) || unreachable.MayHaveArrived || model.CodeOf(err) != model.CodeUnavailable {
 		t.Errorf("read: got %v", err)
 	}
 	if _, err = c.PutPackage(t.Context(), model.Package{Name: "p"}, WriteOptions{}); model.CodeOf(err) != model.CodeUnavailable {
@@ -246,7 +246,7 @@ func TestUnreachable(t *testing.T) {
 	})
 	breaking.Start()
 	t.Cleanup(breaking.Close)
-	c = newClient(t, func(cfg *Config) { cfg.RefusedRounds = 2 }, breaking.URL)
+	c = newClient(t, func(cfg *Config) { cfg.MaxRefusedRounds = 2 }, breaking.URL)
 	_, err = c.PutPackage(t.Context(), model.Package{Name: "p"}, WriteOptions{})
 	if model.CodeOf(err) != model.CodeUnknownOutcome || !strings.Contains(err.Error(), "may or may not") {
 		t.Errorf("a write that may have arrived: got %v", err)
@@ -259,7 +259,7 @@ func TestReasonOutlivesTheLastAttempt(t *testing.T) {
 	t.Parallel()
 	const reason = `{"error":"there is no leader","code":"unavailable"}`
 	leaderless := serve(t, func(w http.ResponseWriter, _ *http.Request) { answer(w, 503, reason) })
-	c := newClient(t, func(cfg *Config) { cfg.RefusedRounds = 1 }, leaderless, refusing(t))
+	c := newClient(t, func(cfg *Config) { cfg.MaxRefusedRounds = 1 }, leaderless, refusing(t))
 	if _, err := c.GetPackage(t.Context(), "p"); model.CodeOf(err) != model.CodeUnavailable || !strings.Contains(err.Error(), "there is no leader") {
 		t.Errorf("beside a dead node: got %v", err)
 	}
@@ -351,7 +351,7 @@ func TestListFollowsPages(t *testing.T) {
 		t.Errorf("requests (-want +got):\n%s", diff)
 	}
 	asked = nil
-	list, err := c.ListRaw(t.Context(), Resource(Packages), nil, 3)
+	list, err := c.ListRaw(t.Context(), APIPath(Packages), nil, 3)
 	if err != nil || len(list.Items) != 3 || !list.More || list.Index != 9 {
 		t.Errorf("got %d items, more %v, index %d, %v", len(list.Items), list.More, list.Index, err)
 	}
@@ -449,10 +449,10 @@ func FuzzMessages(f *testing.F) {
 func TestOrdersAreSentOnce(t *testing.T) {
 	t.Parallel()
 	for name, order := range map[string]Request{
-		"once":                 {Method: http.MethodPost, Path: "/order", Once: true},
-		"once, with a body":    {Method: http.MethodPost, Path: "/order", Once: true, Body: []byte(`{}`)},
-		"not twice":            {Method: http.MethodPost, Path: "/order", NotTwice: true},
-		"not twice, with body": {Method: http.MethodPost, Path: "/order", NotTwice: true, Body: []byte(`{}`)},
+		"once":                 {Method: http.MethodPost, Path: "/order", NoRetry: true},
+		"once, with a body":    {Method: http.MethodPost, Path: "/order", NoRetry: true, Body: []byte(`{}`)},
+		"not twice":            {Method: http.MethodPost, Path: "/order", AtMostOnce: true},
+		"not twice, with body": {Method: http.MethodPost, Path: "/order", AtMostOnce: true, Body: []byte(`{}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -485,7 +485,7 @@ func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {
 			answer(w, http.StatusNotFound, `{"error":"not there","code":"not_found","reason":"`+reason+`"}`)
 		})
 		_, err := newClient(t, nil, server).ListObjects(t.Context(), "d", model.ObjectQuery{})
-		if !NotFound(err) || strings.Contains(err.Error(), "may run an older release") != want {
+		if !IsNotFound(err) || strings.Contains(err.Error(), "may run an older release") != want {
 			t.Errorf("reason %q: got %v", reason, err)
 		}
 	}

@@ -16,14 +16,14 @@ import (
 // socketScheme begins the URL of a node's socket; a path follows.
 const socketScheme = "unix://"
 
-// An endpoint is where requests go.
+// An endpoint holds what is needed to send requests to one server.
 type endpoint struct {
 	// base is the URL prefix of its requests.
 	base string
 	// user holds the credentials from its URL.
 	user *url.Userinfo
 	http *http.Client
-	// owned is set if this package created http.
+	// owned is true if the http.Client was created for this endpoint alone, which is the case for a Unix socket.
 	owned bool
 }
 
@@ -37,7 +37,7 @@ func (c *Client) newServer(text string) (name string, s endpoint, err error) {
 			MaxIdleConnsPerHost: 64,
 			DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return ownersocket.Dial(ctx, path) },
 		}
-		return socketScheme + path, endpoint{base: "http://localhost", http: &http.Client{Transport: transport, CheckRedirect: stay}, owned: true}, nil
+		return socketScheme + path, endpoint{base: "http://localhost", http: &http.Client{Transport: transport, CheckRedirect: refuseRedirects}, owned: true}, nil
 	}
 	name, user, err := baseURL(text)
 	if err != nil {
@@ -64,10 +64,11 @@ func private(base string) bool {
 	return u.Scheme == "https" || u.Hostname() == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
-// stay refuses redirects, so that requests and their credentials reach only the intended server.
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// refuseRedirects refuses redirects, so that requests and their credentials reach only the intended server.
+func refuseRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// authorize adds credentials to a request, unless it has its own. A socket needs none.
+// authorize adds credentials to a request, unless it already has an Authorization header. Requests over a Unix socket
+// need none.
 func (c *Client) authorize(r *http.Request, s endpoint) error {
 	switch {
 	case r.Header.Get("Authorization") != "" || s.owned:

@@ -21,18 +21,18 @@ type Error struct {
 	Message   string
 	Problems  []model.Problem
 	RequestID string
-	// Reason and Subjects are those of model.Error.
+	// Reason and Subjects have the same meaning as in model.Error.
 	Reason   string
 	Subjects []string
-	// Server that answered.
+	// Server is the URL of the server that answered.
 	Server string
-	// Cluster whose CRM did not answer; empty for other errors.
+	// Cluster names the cluster whose CRM did not answer. It is empty for other errors.
 	Cluster string
-	// Oldest is the smallest watch position that can be served (CodeGone only).
-	Oldest uint64
+	// OldestIndex is the lowest log index from which the server can still start a watch. It is set only with CodeGone.
+	OldestIndex uint64
 	// RetryAfter is the delay that the server requested, or 0.
 	RetryAfter time.Duration
-	// Body holds a response that is not in the API's error format, such as that of a probe.
+	// Body holds the body of a response that is not in the API's error format, such as that of a health probe.
 	Body []byte
 }
 
@@ -47,17 +47,17 @@ func (e *Error) Unwrap() error {
 type UnreachableError struct {
 	Servers []string
 	Err     error
-	// Sent is true when a write may have arrived: its outcome is unknown.
-	Sent bool
+	// MayHaveArrived is true if a write may have reached a server, so that its outcome is unknown.
+	MayHaveArrived bool
 
 	runsMethod bool
 }
 
 func (e *UnreachableError) Error() string {
 	text := fmt.Sprintf("cannot reach %s: %v", strings.Join(e.Servers, ", "), e.Err)
-	if e.Sent && e.runsMethod {
+	if e.MayHaveArrived && e.runsMethod {
 		text += " (the method may have run)"
-	} else if e.Sent {
+	} else if e.MayHaveArrived {
 		text += " (the change may or may not have been made)"
 	}
 	return text
@@ -66,14 +66,14 @@ func (e *UnreachableError) Error() string {
 // Unwrap returns the last failure and a *model.Error for model.CodeOf.
 func (e *UnreachableError) Unwrap() []error {
 	code := model.CodeUnavailable
-	if e.Sent {
+	if e.MayHaveArrived {
 		code = model.CodeUnknownOutcome
 	}
 	return []error{model.Errorf(code, "%v", e.Err), e.Err}
 }
 
-// NotFound reports whether err says that the resource does not exist.
-func NotFound(err error) bool { return model.CodeOf(err) == model.CodeNotFound }
+// IsNotFound reports whether err says that the resource does not exist.
+func IsNotFound(err error) bool { return model.CodeOf(err) == model.CodeNotFound }
 
 // errorFrom builds an Error from a response with any body, because a proxy may return any format.
 func errorFrom(server string, response *http.Response, body []byte) *Error {
@@ -89,7 +89,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 		RequestID string          `json:"request_id"`
 	}
 	if json.Unmarshal(body, &wire) == nil && wire.Error != "" {
-		e.Message, e.Code, e.Problems, e.Oldest = wire.Error, wire.Code, wire.Problems, wire.Oldest
+		e.Message, e.Code, e.Problems, e.OldestIndex = wire.Error, wire.Code, wire.Problems, wire.Oldest
 		e.Cluster, e.Reason, e.Subjects = wire.Cluster, wire.Reason, wire.Subjects
 		e.RequestID = cmp.Or(wire.RequestID, e.RequestID)
 	} else {
@@ -100,7 +100,8 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	}
 	if e.Reason == model.ReasonNoSuchPath {
 		if path := surplusPath(server, response.Request.URL.Path); path != "" {
-			// Callers must not conclude that the resource does not exist.
+			// The server's URL is wrong. Change the code from not_found, so that callers do not conclude that the
+			// resource does not exist.
 			e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
 		} else {
 			e.Message += "; " + server + " may run an older release than this program"
@@ -112,8 +113,8 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	return e
 }
 
-// surplusPath returns the end of a server's URL, such as /api/v1, if the server found this in front of the
-// path of the API. Otherwise it returns "". path is the one that the server does not have.
+// surplusPath detects a server URL that wrongly ends in a path such as /api/v1, and returns that path, or else "". path
+// is the request path that the server reported as unknown; the surplus is what precedes the last /api/v1/ in it.
 func surplusPath(server, path string) string {
 	at := strings.LastIndex(path, "/api/v1/")
 	if at < 0 || !strings.HasSuffix(server, path[:at]) {
@@ -154,8 +155,8 @@ func codeOfStatus(status int) model.Code {
 	return model.CodeInternal
 }
 
-// again reports whether the same request may succeed if it is sent again.
-func again(err error) bool {
+// isRetryable reports whether the same request may succeed if it is sent again.
+func isRetryable(err error) bool {
 	if _, ok := errors.AsType[*UnreachableError](err); ok {
 		return true
 	}
@@ -170,8 +171,8 @@ func again(err error) bool {
 	return false
 }
 
-// DropsDeployed reports whether a package was refused because it drops a deployed class.
-func DropsDeployed(err error) bool {
+// IsDeployedClassConflict reports whether a package was refused because it removes a class that is still deployed.
+func IsDeployedClassConflict(err error) bool {
 	refused, ok := errors.AsType[*model.Error](err)
 	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool {
 		return p.Path == "classes" || strings.HasSuffix(p.Path, ": classes") // the route for sets names the package first

@@ -67,7 +67,7 @@ func TestOnlyCallsStopAtAProxy(t *testing.T) {
 	client := newClient(t, nil, serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusServiceUnavailable, "no healthy upstream")
 	}), serve(t, func(http.ResponseWriter, *http.Request) {}))
-	if _, err := client.Do(t.Context(), Request{Method: http.MethodPost, Path: "/api/v1/access/grants", NotTwice: true}); err != nil {
+	if _, err := client.Do(t.Context(), Request{Method: http.MethodPost, Path: "/api/v1/access/grants", AtMostOnce: true}); err != nil {
 		t.Error(err)
 	}
 }

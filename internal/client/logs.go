@@ -7,15 +7,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Restart is the action that replaces the pod of a deployment's data grid.
-const Restart = "restart"
+// ActionRestart is the action that replaces the pod of a deployment's data grid.
+const ActionRestart = "restart"
 
-// RestartFunctions is the action that replaces the pods of a deployment's functions.
-const RestartFunctions = "restart-functions"
+// ActionRestartFunctions is the action that replaces the pods of a deployment's functions.
+const ActionRestartFunctions = "restart-functions"
 
-// LogParameters are the query of a request for logs.
+// LogParameters returns the query parameters of a request for logs.
 func LogParameters(q model.LogQuery) url.Values {
-	values := given(url.Values{"cluster": {q.Cluster}, "after": {q.After}})
+	values := withoutEmptyValues(url.Values{"cluster": {q.Cluster}, "after": {q.After}})
 	for name, on := range map[string]bool{"data_grid": q.DataGrid, "previous": q.Previous} {
 		if on {
 			values.Set(name, "true")

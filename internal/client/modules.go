@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// moduleStall is how long the transfer of a module may stand still. It includes the time in which
-// the nodes copy an upload to each other.
+// moduleStall is how long the transfer of a module may make no progress. It must cover the time in which the nodes copy
+// an uploaded module to each other.
 const moduleStall = 3 * time.Minute
 
 // ModuleStatus returns the URL that documents should hold for a module, and whether a majority of
@@ -21,14 +21,14 @@ func (c *Client) ModuleStatus(ctx context.Context, id string) (address string, s
 		URL    string `json:"url"`
 		Stored bool   `json:"stored"`
 	}
-	status, err := Answer[moduleStatus](ctx, c, Request{Method: http.MethodGet, Path: Resource("artifacts", id, "status")})
+	status, err := DoAndDecode[moduleStatus](ctx, c, Request{Method: http.MethodGet, Path: APIPath("artifacts", id, "status")})
 	return status.URL, status.Stored, err
 }
 
-// OpenModule starts the download of a module. The caller verifies its hash, and closes it. With
-// here, the node does not ask other nodes.
+// OpenModule starts the download of a module. The caller must verify its hash and close it. If here is true, the node
+// serves only its own copy, and does not ask other nodes.
 func (c *Client) OpenModule(ctx context.Context, id string, here bool) (io.ReadCloser, error) {
-	r := Request{Method: http.MethodGet, Path: Resource("artifacts", id)}
+	r := Request{Method: http.MethodGet, Path: APIPath("artifacts", id)}
 	if here {
 		r.Query = url.Values{"here": {"true"}}
 	}
@@ -39,7 +39,8 @@ func (c *Client) OpenModule(ctx context.Context, id string, here bool) (io.ReadC
 	return response.Body, nil
 }
 
-// PutModule uploads a module. It retries like Do, but an attempt that moves may outlast the timeout.
+// PutModule uploads a module. It retries like Do, but an attempt that keeps making progress may take longer than the
+// client's timeout.
 func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker) error {
 	size, err := module.Seek(0, io.SeekEnd)
 	if err != nil {
@@ -55,8 +56,9 @@ func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker)
 		trying, stop = context.WithTimeout(ctx, c.cfg.Timeout)
 		defer stop()
 	}
-	put := Request{Method: http.MethodPut, Path: Resource("artifacts", id)}
-	// A module that nothing names changes nothing, so a failure counts as that of a read.
+	put := Request{Method: http.MethodPut, Path: APIPath("artifacts", id)}
+	// Retry as for a GET: an uploaded module has no effect until a document refers to it, so a failure is never
+	// reported as an unknown outcome.
 	return c.repeat(trying, Request{Method: http.MethodGet}, func(server string) error {
 		_, err := c.upload(ctx, server, put, "application/wasm", size, func() (io.ReadCloser, error) {
 			_, err := module.Seek(0, io.SeekStart)
@@ -66,7 +68,7 @@ func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker)
 	})
 }
 
-// movingReader restarts a timer at each read.
+// movingReader restarts the stall timer at each read, so that the timer fires only if the upload makes no progress.
 type movingReader struct {
 	io.Reader
 	stalled *time.Timer

@@ -15,8 +15,8 @@ import (
 // ObjectBackups lists the backups of a deployment's objects, the newest first. cluster may be "".
 func (c *Client) ObjectBackups(ctx context.Context, key, cluster string) (list []model.ObjectBackup, warnings []string, _ error) {
 	response, err := c.Do(ctx, Request{
-		Method: http.MethodGet, Path: Resource(Deployments, key, "backups"), Query: given(url.Values{"cluster": {cluster}}), Wait: model.MaxObjectsTime,
-		Once: true, // the node has retried a failing destination already, and all nodes share it
+		Method: http.MethodGet, Path: APIPath(Deployments, key, "backups"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}}), ExtraTimeout: model.MaxObjectsTime,
+		NoRetry: true, // the node has retried a failing destination already, and all nodes share it
 	})
 	if err != nil {
 		return nil, nil, err
@@ -27,11 +27,12 @@ func (c *Client) ObjectBackups(ctx context.Context, key, cluster string) (list [
 	return list, MetaOf(response.Header).Warnings, nil
 }
 
-// BackUpObjects makes a backup, and returns the last line of the answer, which has it. It keeps count at the number
-// of objects so far. cluster may be "".
+// BackUpObjects backs up a deployment's objects, and returns the last progress message, which describes the finished
+// backup. Meanwhile it stores the number of objects backed up so far in count. cluster may be "".
 func (c *Client) BackUpObjects(ctx context.Context, key, cluster string, count *atomic.Int64) (last model.BackupProgress, _ error) {
-	// A node answers before it begins, so a request without an answer has made no backup.
-	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "backups"), Query: given(url.Values{"cluster": {cluster}}), onlyReads: true}
+	// A node sends the response headers before it starts the backup. So a request that got no response has made no
+	// backup, and is as safe to retry as a read.
+	r := Request{Method: http.MethodPost, Path: APIPath(Deployments, key, "backups"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}}), onlyReads: true}
 	response, err := c.Stream(ctx, r, exportStall)
 	if err != nil {
 		return last, err
@@ -49,13 +50,13 @@ func (c *Client) BackUpObjects(ctx context.Context, key, cluster string, count *
 }
 
 // RestoreObjects asks the leader to restore a backup in a cluster, which may be "". With dryRun, it only returns what
-// would be done. It may be repeated, because the answer to a repeated request is the restore that runs.
+// would be done. It is safe to retry, because a repeated request returns the restore that is already running.
 func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string, dryRun bool) (restore model.ObjectRestore, warnings []string, _ error) {
-	query := given(url.Values{"cluster": {cluster}, "backup": {backup}})
+	query := withoutEmptyValues(url.Values{"cluster": {cluster}, "backup": {backup}})
 	if dryRun {
 		query.Set("dry_run", "true")
 	}
-	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun, Wait: model.MaxObjectsTime}
+	r := Request{Method: http.MethodPost, Path: APIPath(Deployments, key, "restores"), Query: query, onlyReads: dryRun, ExtraTimeout: model.MaxObjectsTime}
 	response, err := awaitMerge(c, r, func(r Request) (*Response, error) { return c.Do(ctx, r) })
 	if err != nil {
 		return restore, nil, err
@@ -63,7 +64,8 @@ func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string
 	return restore, MetaOf(response.Header).Warnings, response.Decode(&restore)
 }
 
-// awaitMerge sends a request again while the node merges the backup that it names. So no proxy sees a silent minute.
+// awaitMerge repeats a request as long as the node reports that it is still merging the requested backup with the later
+// changes. Each request waits only ten seconds, so that no proxy times out on a silent connection.
 func awaitMerge[T any](c *Client, r Request, send func(Request) (T, error)) (T, error) {
 	r.Header = http.Header{"Prefer": {"wait=10"}}
 	for {
@@ -80,26 +82,27 @@ func awaitMerge[T any](c *Client, r Request, send func(Request) (T, error)) (T, 
 
 // CancelObjectRestore cancels the restore in a cluster, which may be "".
 func (c *Client) CancelObjectRestore(ctx context.Context, key, cluster string) (restore model.ObjectRestore, _ error) {
-	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores", "cancel"), Query: given(url.Values{"cluster": {cluster}})})
+	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: APIPath(Deployments, key, "restores", "cancel"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}})})
 	if err != nil {
 		return restore, err
 	}
 	return restore, response.Decode(&restore)
 }
 
-// ObjectRestores returns the newest restore of a deployment in each cluster, or in one.
+// ObjectRestores returns the newest restore of a deployment in the given cluster, or in each cluster if that is "".
 func (c *Client) ObjectRestores(ctx context.Context, key, cluster string) (list []model.ObjectRestore, _ error) {
-	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "restores"), Query: given(url.Values{"cluster": {cluster}})})
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: APIPath(Deployments, key, "restores"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}})})
 	if err != nil {
 		return nil, err
 	}
 	return list, response.Decode(&list)
 }
 
-// DismissLoss closes the loss in the backup with an id, and returns that backup.
+// DismissLoss gives up the objects that are in the backup with this id but that its site has lost, so that they are no
+// longer reported as missing. It returns that backup.
 func (c *Client) DismissLoss(ctx context.Context, key, cluster, id string) (b model.ObjectBackup, _ error) {
 	response, err := c.Do(ctx, Request{
-		Method: http.MethodPost, Path: Resource(Deployments, key, "backups", id, "dismiss"), Query: given(url.Values{"cluster": {cluster}}), Wait: model.MaxObjectsTime,
+		Method: http.MethodPost, Path: APIPath(Deployments, key, "backups", id, "dismiss"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}}), ExtraTimeout: model.MaxObjectsTime,
 	})
 	if err != nil {
 		return b, err

@@ -18,15 +18,15 @@ func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error
 	if err != nil {
 		return nil, fmt.Errorf("encode document: %w", err)
 	}
-	// The member already exists but is empty, because embedded deployments are not stored with the
-	// package.
+	// Decode the package to replace its JSON member "deployments". That member already exists but is empty, because
+	// embedded deployments are not stored with the package.
 	var document map[string]json.RawMessage
 	if err := json.Unmarshal([]byte("{"+string(members)+"}"), &document); err != nil {
 		return nil, fmt.Errorf("encode document: %w", err)
 	}
 	embedded := make([]json.RawMessage, len(deployments))
 	for i, d := range deployments {
-		if embedded[i], err = ObjectOf(model.EncodeDeployment(d)); err != nil {
+		if embedded[i], err = WrapInBraces(model.EncodeDeployment(d)); err != nil {
 			return nil, err
 		}
 	}
@@ -42,55 +42,55 @@ func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error
 
 // GetCluster reads a cluster with its health.
 func (c *Client) GetCluster(ctx context.Context, name string) (model.Cluster, error) {
-	return Get[model.Cluster](ctx, c, Resource(Clusters, name), nil)
+	return Get[model.Cluster](ctx, c, APIPath(Clusters, name), nil)
 }
 
-// ClusterObject returns the request body that stores a cluster. Omitted fields are detected or have
+// ClusterBody returns the request body that stores a cluster. Omitted fields are detected or have
 // defaults.
-func ClusterObject(cluster model.Cluster) ([]byte, error) {
+func ClusterBody(cluster model.Cluster) ([]byte, error) {
 	cluster.SetDefaults()
 	cluster.PreviousWindow = "" // the node decides it, and an older one does not know the field
-	return ObjectOf(model.EncodeCluster(cluster))
+	return WrapInBraces(model.EncodeCluster(cluster))
 }
 
 // CreateCluster adds a cluster; an existing name is a conflict.
 func (c *Client) CreateCluster(ctx context.Context, cluster model.Cluster, o WriteOptions) (WriteResult, error) {
-	body, err := ClusterObject(cluster)
+	body, err := ClusterBody(cluster)
 	if err != nil {
 		return WriteResult{}, err
 	}
-	return c.write(ctx, http.MethodPost, Resource(Clusters), body, o)
+	return c.write(ctx, http.MethodPost, APIPath(Clusters), body, o)
 }
 
 // PutCluster adds or replaces a cluster.
 func (c *Client) PutCluster(ctx context.Context, cluster model.Cluster, o WriteOptions) (WriteResult, error) {
-	body, err := ClusterObject(cluster)
+	body, err := ClusterBody(cluster)
 	if err != nil {
 		return WriteResult{}, err
 	}
-	return c.write(ctx, http.MethodPut, Resource(Clusters, cluster.Name), body, o)
+	return c.write(ctx, http.MethodPut, APIPath(Clusters, cluster.Name), body, o)
 }
 
 // DeleteCluster removes a cluster. If the cluster has recorded units, this requires Force.
 func (c *Client) DeleteCluster(ctx context.Context, name string, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodDelete, Resource(Clusters, name), nil, o)
+	return c.write(ctx, http.MethodDelete, APIPath(Clusters, name), nil, o)
 }
 
 // Actions on a cluster.
 const (
-	Cordon   = "cordon"
-	Uncordon = "uncordon"
-	Drain    = "drain"
+	ActionCordon   = "cordon"
+	ActionUncordon = "uncordon"
+	ActionDrain    = "drain"
 )
 
 // ActOnCluster cordons, uncordons or drains a cluster.
 func (c *Client) ActOnCluster(ctx context.Context, name, action string, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodPost, Resource(Clusters, name, action), nil, o)
+	return c.write(ctx, http.MethodPost, APIPath(Clusters, name, action), nil, o)
 }
 
 // ListClusterUnits returns the units of all deployments in a cluster, and the index of the read.
 func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Values) ([]model.UnitStatus, uint64, error) {
-	path := Resource(Clusters, name, "units")
+	path := APIPath(Clusters, name, "units")
 	list, err := c.ListRaw(ctx, path, query, 0)
 	if err != nil {
 		return nil, 0, err
@@ -101,23 +101,24 @@ func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Va
 
 // Actions on the rollout of a deployment.
 const (
-	Pause  = "pause"
-	Resume = "resume"
-	// LoseObjects allows the currently planned change to delete data grids with their objects.
-	LoseObjects = "lose-objects"
-	// LiftWindows lets the present rollout change clusters outside their windows.
-	LiftWindows = "lift-windows"
+	ActionPause  = "pause"
+	ActionResume = "resume"
+	// ActionLoseObjects allows the currently planned change to delete data grids with their objects.
+	ActionLoseObjects = "lose-objects"
+	// ActionLiftWindows lets the current rollout change clusters outside their maintenance windows.
+	ActionLiftWindows = "lift-windows"
 )
 
-// ActOnDeployment applies one of these actions to a deployment.
+// ActOnDeployment applies an action, such as ActionPause or ActionResume, to a deployment.
 func (c *Client) ActOnDeployment(ctx context.Context, key, action string, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodPost, Resource(Deployments, key, action), nil, o)
+	return c.write(ctx, http.MethodPost, APIPath(Deployments, key, action), nil, o)
 }
 
-// PrepareRestart tells what a restart with these options would change, and has a new image pulled.
+// PrepareRestart returns what a restart of a deployment's data grid with these options would change. If the restart
+// needs a new image, the cluster starts pulling it.
 func (c *Client) PrepareRestart(ctx context.Context, key string, o WriteOptions) (model.RestartPlan, error) {
-	query := given(url.Values{"cluster": {o.Cluster}, "prepared": {o.Prepared}, "force": {strconv.FormatBool(o.Force)}})
-	return Answer[model.RestartPlan](ctx, c, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "prepare-restart"), Query: query})
+	query := withoutEmptyValues(url.Values{"cluster": {o.Cluster}, "prepared": {o.PreparedImage}, "force": {strconv.FormatBool(o.Force)}})
+	return DoAndDecode[model.RestartPlan](ctx, c, Request{Method: http.MethodPost, Path: APIPath(Deployments, key, "prepare-restart"), Query: query})
 }
 
 // Rollback rolls a deployment back to a revision; 0 lets the server choose the last good one.
@@ -126,26 +127,27 @@ func (c *Client) Rollback(ctx context.Context, key string, revision uint64, o Wr
 	if err != nil {
 		return WriteResult{}, fmt.Errorf("encode request: %w", err)
 	}
-	return c.write(ctx, http.MethodPost, Resource(Deployments, key, "rollback"), body, o)
+	return c.write(ctx, http.MethodPost, APIPath(Deployments, key, "rollback"), body, o)
 }
 
-// Approve lets a revision that waits for an approval go beyond its canaries.
+// Approve approves a revision whose rollout waits for approval, so that the rollout continues beyond its canary
+// clusters.
 func (c *Client) Approve(ctx context.Context, key string, revision uint64, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodPost, Resource(Deployments, key, Resume), fmt.Appendf(nil, `{"revision":%d}`, revision), o)
+	return c.write(ctx, http.MethodPost, APIPath(Deployments, key, ActionResume), fmt.Appendf(nil, `{"revision":%d}`, revision), o)
 }
 
 // ListRevisions reads the kept revisions of a deployment, the oldest first.
 func (c *Client) ListRevisions(ctx context.Context, key string) ([]model.Revision, error) {
-	return ListAll[model.Revision](ctx, c, Resource(Deployments, key, "revisions"), nil)
+	return ListAll[model.Revision](ctx, c, APIPath(Deployments, key, "revisions"), nil)
 }
 
 // ListEvents reads events, the oldest first; query selects by kind, name, type,
 // reason, since and limit.
 func (c *Client) ListEvents(ctx context.Context, query url.Values) ([]model.Event, error) {
-	return ListAll[model.Event](ctx, c, Resource(Events), query)
+	return ListAll[model.Event](ctx, c, APIPath(Events), query)
 }
 
-// FailedCluster is a cluster that is missing from a partial response.
+// FailedCluster is a cluster that is missing from a partial response. Class is the kind of failure.
 type FailedCluster struct{ Name, Class string }
 
 // failedClusters parses the header of a partial response.

@@ -41,13 +41,13 @@ func TestOrchestrationCalls(t *testing.T) {
 		{"put cluster", func() error { _, err := c.PutCluster(ctx, cluster, WriteOptions{}); return err }, "PUT /api/v1/clusters/a " + clusterBody},
 		{"delete cluster", func() error { _, err := c.DeleteCluster(ctx, "a", WriteOptions{}); return err }, "DELETE /api/v1/clusters/a"},
 		{"delete cluster by force", func() error { _, err := c.DeleteCluster(ctx, "a", WriteOptions{Force: true}); return err }, "DELETE /api/v1/clusters/a?force=true"},
-		{"cordon", func() error { _, err := c.ActOnCluster(ctx, "a/b", Cordon, WriteOptions{}); return err }, "POST /api/v1/clusters/a%2Fb/cordon"},
-		{"drain", func() error { _, err := c.ActOnCluster(ctx, "a", Drain, WriteOptions{}); return err }, "POST /api/v1/clusters/a/drain"},
+		{"cordon", func() error { _, err := c.ActOnCluster(ctx, "a/b", ActionCordon, WriteOptions{}); return err }, "POST /api/v1/clusters/a%2Fb/cordon"},
+		{"drain", func() error { _, err := c.ActOnCluster(ctx, "a", ActionDrain, WriteOptions{}); return err }, "POST /api/v1/clusters/a/drain"},
 		{"units of a cluster", func() error {
 			_, _, err := c.ListClusterUnits(ctx, "a", url.Values{"min_index": {"7"}})
 			return err
 		}, "GET /api/v1/clusters/a/units?min_index=7"},
-		{"pause", func() error { _, err := c.ActOnDeployment(ctx, "d", Pause, WriteOptions{}); return err }, "POST /api/v1/deployments/d/pause"},
+		{"pause", func() error { _, err := c.ActOnDeployment(ctx, "d", ActionPause, WriteOptions{}); return err }, "POST /api/v1/deployments/d/pause"},
 		{"rollback", func() error {
 			r, err := c.Rollback(ctx, "d", 3, WriteOptions{})
 			if err == nil && r.Revision != 3 {
@@ -85,11 +85,11 @@ func TestFailedClusters(t *testing.T) {
 			w.Header().Set("X-Oprc-Failed-Count", header[1])
 			answer(w, http.StatusOK, "[]")
 		})
-		list, err := newClient(t, nil, server).ListRaw(t.Context(), Resource(Records), nil, 0)
+		list, err := newClient(t, nil, server).ListRaw(t.Context(), APIPath(DeploymentRecords), nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want, list.Failed); diff != "" {
+		if diff := cmp.Diff(want, list.FailedClusters); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", header, diff)
 		}
 	}
@@ -104,7 +104,7 @@ func TestClusterErrors(t *testing.T) {
 		asked++
 		answer(w, http.StatusGatewayTimeout, `{"error":"cluster edge-1: no answer in time","code":"cluster_timeout","cluster":"edge-1"}`)
 	})
-	_, _, err := newClient(t, nil, server).GetRaw(t.Context(), Resource(Records, "u"), nil)
+	_, _, err := newClient(t, nil, server).GetRaw(t.Context(), APIPath(DeploymentRecords, "u"), nil)
 	var answered *Error
 	if model.CodeOf(err) != model.CodeClusterTimeout || asked != 1 {
 		t.Errorf("%v after %d requests", err, asked)

@@ -15,12 +15,13 @@ import (
 
 // A list of any length is read in parts of bounded size, however large its documents are.
 const (
-	firstPage   = 100
-	longestPage = 1000
-	// pageBytes is the target size of a page. A page several times larger is not read.
+	firstPage    = 100
+	maxPageItems = 1000
+	// pageBytes is the target size of a page. A page that is more than pageExcess times as large is dropped, and
+	// requested again with fewer items.
 	pageBytes  = 4 << 20
 	pageExcess = 8
-	// listStall is how long a server may be silent within a list.
+	// listStall is how long a server may be silent in the middle of sending a list.
 	listStall = 30 * time.Second
 )
 
@@ -58,7 +59,7 @@ func (c *Client) EachPage(ctx context.Context, path string, query url.Values, li
 		}
 		next.Set("min_index", strconv.FormatUint(page.Index, 10))
 		query = next
-		size = min(max(asked*c.pageBytes/max(len(response.Body), 1), 1), longestPage, 8*asked)
+		size = min(max(asked*c.pageBytes/max(len(response.Body), 1), 1), maxPageItems, 8*asked)
 	}
 }
 
@@ -71,9 +72,9 @@ func pageOf(response *Response) (List, url.Values, error) {
 	return page, nextPage(response.Header), nil
 }
 
-// EachPart is EachPage for collections without paging. They come in one response, which is decoded
-// as it arrives.
-func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn func(List) error) error {
+// EachUnpagedChunk is like EachPage, for collections that the server does not paginate. They come in one response,
+// which is decoded as it arrives and passed to fn in chunks.
+func (c *Client) EachUnpagedChunk(ctx context.Context, path string, query url.Values, fn func(List) error) error {
 	response, err := c.Stream(ctx, Request{Method: http.MethodGet, Path: path, Query: query}, listStall)
 	if err != nil {
 		return err
@@ -94,7 +95,7 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 			return broken(err)
 		}
 		part.Items = append(part.Items, item)
-		if size += len(item); size < c.pageBytes && len(part.Items) < longestPage {
+		if size += len(item); size < c.pageBytes && len(part.Items) < maxPageItems {
 			continue
 		}
 		if err := fn(part); err != nil {
@@ -102,7 +103,7 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 		}
 		part.Items, size, told = nil, 0, true
 	}
-	// The list must be properly closed, too.
+	// Read the closing bracket too, to detect a truncated list.
 	if _, err := decoder.Token(); err != nil {
 		return broken(err)
 	}
@@ -112,12 +113,13 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 	return fn(part)
 }
 
-// repeat calls once for each server in turn, until it gets a final response or ctx is done.
+// repeat calls the function once with each server in turn, and starts over after a backoff, until it gets a final
+// response or ctx is done.
 func (c *Client) repeat(ctx context.Context, r Request, once func(server string) error) error {
 	first := int(c.preferred.Load())
 	sent := false // a write may have arrived somewhere
-	// heard is the newest refusal of a server that still answers. It tells why the request failed, such as
-	// for lack of a leader, so it must not be hidden by a dead server or by our own deadline.
+	// heard is the latest error response from a server that is still reachable. It explains the failure, such as a
+	// missing leader, so it is preferred to the error of a dead server or of our own deadline.
 	var heard *Error
 	broke := "" // how a connection failed last, which a timeout must not hide either
 	for attempt := 0; ; attempt++ {
@@ -140,10 +142,10 @@ func (c *Client) repeat(ctx context.Context, r Request, once func(server string)
 			heard = nil
 		}
 		round, last := (attempt+1)/len(c.servers), (attempt+1)%len(c.servers) == 0
-		if r.Once || !again(err) || r.NotTwice && model.CodeOf(err) == model.CodeUnknownOutcome {
+		if r.NoRetry || !isRetryable(err) || r.AtMostOnce && model.CodeOf(err) == model.CodeUnknownOutcome {
 			return err
 		}
-		if refused && last && round >= c.cfg.RefusedRounds || last && !pause(ctx, backoff(round, err)) || ctx.Err() != nil && !r.each {
+		if refused && last && round >= c.cfg.MaxRefusedRounds || last && !pause(ctx, backoff(round, err)) || ctx.Err() != nil && !r.tryEveryServer {
 			if heard != nil && !errors.Is(ctx.Err(), context.Canceled) {
 				return c.failure(heard, r, &sent)
 			}

@@ -100,7 +100,7 @@ func TestPartsOfALongAnswer(t *testing.T) {
 		c := newClient(t, nil, serve(t, func(w http.ResponseWriter, _ *http.Request) { answer(w, 200, test.body) }))
 		var got []string
 		parts := 0
-		err := c.EachPart(t.Context(), "/x", nil, func(part List) error {
+		err := c.EachUnpagedChunk(t.Context(), "/x", nil, func(part List) error {
 			parts++
 			for _, item := range part.Items {
 				got = append(got, string(item))
@@ -127,7 +127,7 @@ func TestStreamIsTriedAgain(t *testing.T) {
 		}
 		answer(w, 200, "[1]")
 	}))
-	if err := c.EachPart(t.Context(), "/x", nil, func(List) error { return nil }); err != nil || calls != 3 {
+	if err := c.EachUnpagedChunk(t.Context(), "/x", nil, func(List) error { return nil }); err != nil || calls != 3 {
 		t.Errorf("%d calls, %v", calls, err)
 	}
 }
@@ -147,7 +147,7 @@ func TestCredentialsDoNotShow(t *testing.T) {
 		t.Fatalf("got %v, user %q, password %q", err, user, password)
 	}
 	said := []string{err.Error(), answered.Server, strings.Join(c.Servers(), " ")}
-	c = newClient(t, func(cfg *Config) { cfg.RefusedRounds = 1 }, strings.Replace(refusing(t), "//", "//me:s3cret@", 1))
+	c = newClient(t, func(cfg *Config) { cfg.MaxRefusedRounds = 1 }, strings.Replace(refusing(t), "//", "//me:s3cret@", 1))
 	_, err = c.GetPackage(t.Context(), "p")
 	said = append(said, err.Error())
 	for _, bad := range []string{"ftp://me:s3cret@a", "http://me:s3cret/x@a b", "http://me:s3cret@x@a:port", "me:s3cret@a:port"} {

@@ -13,40 +13,41 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Collections of the API, as the segments of their paths.
+// The path segments of the API's resource collections.
 const (
-	Packages      = "packages"
-	Deployments   = "deployments"
-	Classes       = "classes"
-	Functions     = "functions"
-	Clusters      = "clusters"
-	RuntimeStates = "runtime-states"
-	Members       = "members"
-	Events        = "events"
-	Revisions     = "revisions"
-	Records       = "deployment-records"
-	ClassRuntimes = "class-runtimes"
+	Packages          = "packages"
+	Deployments       = "deployments"
+	Classes           = "classes"
+	Functions         = "functions"
+	Clusters          = "clusters"
+	RuntimeStates     = "runtime-states"
+	Members           = "members"
+	Events            = "events"
+	Revisions         = "revisions"
+	DeploymentRecords = "deployment-records"
+	ClassRuntimes     = "class-runtimes"
 )
 
 var apiPrefix = []string{"api", "v1"}
 
-// Resource returns the path below /api/v1 that the segments name.
-func Resource(segments ...string) string {
-	return Path(append(append([]string(nil), apiPrefix...), segments...)...)
+// APIPath returns the path below /api/v1 that the segments name.
+func APIPath(segments ...string) string {
+	return JoinPath(append(append([]string(nil), apiPrefix...), segments...)...)
 }
 
 // Meta is the metadata of a response.
 type Meta struct {
 	// Index is the log index of the read or write.
 	Index uint64
-	// ResourceVersion from the ETag; 0 when there is none.
+	// ResourceVersion is the document's version, from the ETag; 0 if there is none.
 	ResourceVersion uint64
 	RequestID       string
-	// Warnings such as unknown fields.
+	// Warnings are the texts of the Warning headers, for example about unknown fields.
 	Warnings []string
-	// Failed lists the clusters whose CRM did not respond, for lists that query CRMs.
-	Failed []FailedCluster
-	// FailedCount is the number of failed clusters; the last entry of Failed may stand for several.
+	// FailedClusters lists the clusters whose CRM did not respond, for lists that query CRMs.
+	FailedClusters []FailedCluster
+	// FailedCount is the number of failed clusters. It may exceed len(FailedClusters), whose last entry may stand for
+	// several clusters.
 	FailedCount int
 	// LastContact is how long ago the responding node heard from the leader, or negative if it
 	// never did. It is 0 for responses that the leader confirmed.
@@ -62,13 +63,13 @@ func MetaOf(header http.Header) Meta {
 	for _, value := range header.Values("Warning") {
 		m.Warnings = append(m.Warnings, warningText(value))
 	}
-	m.Failed = failedClusters(header)
-	if m.FailedCount = len(m.Failed); m.FailedCount > 0 {
+	m.FailedClusters = failedClusters(header)
+	if m.FailedCount = len(m.FailedClusters); m.FailedCount > 0 {
 		if count, err := strconv.Atoi(header.Get("X-Oprc-Failed-Count")); err == nil {
 			m.FailedCount = max(m.FailedCount, count)
 		}
 	}
-	// Limited to 32 bits, so that an absurd value can't overflow.
+	// Parse only 32 bits, so that an absurdly large value can't overflow the time.Duration.
 	if ms, err := strconv.ParseInt(header.Get("X-Oprc-Last-Contact-Ms"), 10, 32); err == nil {
 		m.LastContact = time.Duration(ms) * time.Millisecond
 	}
@@ -98,7 +99,7 @@ func (c *Client) GetRaw(ctx context.Context, path string, query url.Values) (jso
 type List struct {
 	Items []json.RawMessage
 	Meta
-	// More is set when there is more after the limit.
+	// More is true if the collection has more documents than the requested limit.
 	More bool
 }
 
@@ -164,8 +165,8 @@ func Get[T any](ctx context.Context, c *Client, path string, query url.Values) (
 	return value, nil
 }
 
-// Answer sends a request and decodes its response into a T.
-func Answer[T any](ctx context.Context, c *Client, r Request) (answer T, _ error) {
+// DoAndDecode sends a request and decodes its response into a T.
+func DoAndDecode[T any](ctx context.Context, c *Client, r Request) (answer T, _ error) {
 	response, err := c.Do(ctx, r)
 	if err == nil {
 		err = response.Decode(&answer)
@@ -173,7 +174,7 @@ func Answer[T any](ctx context.Context, c *Client, r Request) (answer T, _ error
 	return answer, err
 }
 
-// ListAll reads a whole collection into Ts.
+// ListAll reads a whole collection, and decodes each document into a T.
 func ListAll[T any](ctx context.Context, c *Client, path string, query url.Values) ([]T, error) {
 	list, err := c.ListRaw(ctx, path, query, 0)
 	if err != nil {
@@ -194,33 +195,33 @@ func decodeItems[T any](list List, path string) ([]T, error) {
 
 // GetPackage reads a package.
 func (c *Client) GetPackage(ctx context.Context, name string) (model.Package, error) {
-	return Get[model.Package](ctx, c, Resource(Packages, name), nil)
+	return Get[model.Package](ctx, c, APIPath(Packages, name), nil)
 }
 
 // ListPackages reads the packages that query selects (name_pattern, tags, …).
 func (c *Client) ListPackages(ctx context.Context, query url.Values) ([]model.Package, error) {
-	return ListAll[model.Package](ctx, c, Resource(Packages), query)
+	return ListAll[model.Package](ctx, c, APIPath(Packages), query)
 }
 
 // GetDeployment reads a deployment.
 func (c *Client) GetDeployment(ctx context.Context, key string) (model.Deployment, error) {
-	return Get[model.Deployment](ctx, c, Resource(Deployments, key), nil)
+	return Get[model.Deployment](ctx, c, APIPath(Deployments, key), nil)
 }
 
 // ListDeployments reads the deployments that query selects (package_name,
 // class_key, target_env, …).
 func (c *Client) ListDeployments(ctx context.Context, query url.Values) ([]model.Deployment, error) {
-	return ListAll[model.Deployment](ctx, c, Resource(Deployments), query)
+	return ListAll[model.Deployment](ctx, c, APIPath(Deployments), query)
 }
 
 // ListUnits reads the units of a deployment.
 func (c *Client) ListUnits(ctx context.Context, key string) ([]model.UnitStatus, error) {
-	return ListAll[model.UnitStatus](ctx, c, Resource(Deployments, key, "units"), nil)
+	return ListAll[model.UnitStatus](ctx, c, APIPath(Deployments, key, "units"), nil)
 }
 
 // ListClusters reads the configured clusters with their health.
 func (c *Client) ListClusters(ctx context.Context) ([]model.ClusterInfo, error) {
-	return ListAll[model.ClusterInfo](ctx, c, Resource(Clusters), nil)
+	return ListAll[model.ClusterInfo](ctx, c, APIPath(Clusters), nil)
 }
 
 // WriteResult is the response to a write.
@@ -229,20 +230,21 @@ type WriteResult struct {
 	// Status is created, updated, unchanged, deleted, or the action that was done.
 	Status  string `json:"status"`
 	Message string `json:"message"`
-	// Revision that a rollback leads to; 0 for other writes.
+	// Revision is the revision that a rollback leads to; 0 for other writes.
 	Revision uint64 `json:"revision"`
-	// Generation of the deployment that was written; 0 for other writes.
+	// Generation is the generation of the deployment that was written; 0 for other writes.
 	Generation uint64 `json:"generation"`
 	// Group and Members are set if the write has acted on the rollout of a whole group.
 	Group   string   `json:"group"`
 	Members []string `json:"members"`
-	// Deployments that were stored with a package.
+	// Deployments holds the results for the deployments that were stored together with a package.
 	Deployments []WriteResult `json:"deployments"`
-	// Effects is what a write to a cluster causes.
+	// Effects describes the consequences of a write to a cluster.
 	Effects model.ClusterEffects `json:"effects"`
-	// Accepted means that the server's wait ended before the work did.
-	Accepted bool `json:"-"`
-	Meta     `json:"-"`
+	// StillInProgress is true if the server answered 202 Accepted, because it stopped waiting before the work was
+	// finished.
+	StillInProgress bool `json:"-"`
+	Meta            `json:"-"`
 }
 
 // WriteOptions are the options of a write.
@@ -253,13 +255,14 @@ type WriteOptions struct {
 	Cascade bool
 	// Force allows a write that loses something, such as deployed classes or unit records.
 	Force bool
-	// Allow has the reasons of the mistakes that the write makes on purpose.
+	// Allow lists the likely mistakes, by their reasons, that the server would refuse and that this write makes on
+	// purpose.
 	Allow []string
 	// Cluster limits a delete to one cluster.
 	Cluster string
-	// Prepared is the image that the preparation of a restart has returned.
-	Prepared string
-	// IdempotencyKey; empty means a random one.
+	// PreparedImage is, for a restart, the image that PrepareRestart returned.
+	PreparedImage string
+	// IdempotencyKey identifies the write across retries. If it is empty, a random key is used.
 	IdempotencyKey string
 	// Wait asks the server to wait up to this long for the outcome before it responds.
 	Wait time.Duration
@@ -269,35 +272,36 @@ type WriteOptions struct {
 // resources.
 func (c *Client) PutPackage(ctx context.Context, p model.Package, o WriteOptions) (WriteResult, error) {
 	p.Deployments = nil
-	body, err := ObjectOf(model.EncodePackage(p))
+	body, err := WrapInBraces(model.EncodePackage(p))
 	if err != nil {
 		return WriteResult{}, err
 	}
-	return c.write(ctx, http.MethodPut, Resource(Packages, p.Name), body, o)
+	return c.write(ctx, http.MethodPut, APIPath(Packages, p.Name), body, o)
 }
 
 // PutDeployment creates or replaces a deployment.
 func (c *Client) PutDeployment(ctx context.Context, d model.Deployment, o WriteOptions) (WriteResult, error) {
-	body, err := ObjectOf(model.EncodeDeployment(d))
+	body, err := WrapInBraces(model.EncodeDeployment(d))
 	if err != nil {
 		return WriteResult{}, err
 	}
-	return c.write(ctx, http.MethodPut, Resource(Deployments, d.Key), body, o)
+	return c.write(ctx, http.MethodPut, APIPath(Deployments, d.Key), body, o)
 }
 
 // DeletePackage removes a package.
 func (c *Client) DeletePackage(ctx context.Context, name string, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodDelete, Resource(Packages, name), nil, o)
+	return c.write(ctx, http.MethodDelete, APIPath(Packages, name), nil, o)
 }
 
 // DeleteDeployment asks for the removal of a deployment, from one cluster or
 // from all.
 func (c *Client) DeleteDeployment(ctx context.Context, key string, o WriteOptions) (WriteResult, error) {
-	return c.write(ctx, http.MethodDelete, Resource(Deployments, key), nil, o)
+	return c.write(ctx, http.MethodDelete, APIPath(Deployments, key), nil, o)
 }
 
-// ObjectOf puts the braces around the members that model encodes.
-func ObjectOf(members []byte, err error) ([]byte, error) {
+// WrapInBraces turns the result of a model.Encode function, which is JSON members without the enclosing braces, into a
+// JSON object.
+func WrapInBraces(members []byte, err error) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode document: %w", err)
 	}
@@ -307,7 +311,7 @@ func ObjectOf(members []byte, err error) ([]byte, error) {
 
 func (c *Client) write(ctx context.Context, method, path string, body []byte, o WriteOptions) (WriteResult, error) {
 	r := Request{Method: method, Path: path, Body: body, Header: http.Header{}, Query: url.Values{},
-		IdempotencyKey: o.IdempotencyKey, Wait: o.Wait}
+		IdempotencyKey: o.IdempotencyKey, ExtraTimeout: o.Wait}
 	if o.IfMatch != 0 {
 		r.Header.Set("If-Match", strconv.Quote(strconv.FormatUint(o.IfMatch, 10)))
 	}
@@ -320,8 +324,8 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	if len(o.Allow) > 0 {
 		r.Query["allow"] = o.Allow
 	}
-	if o.Prepared != "" {
-		r.Query.Set("prepared", o.Prepared)
+	if o.PreparedImage != "" {
+		r.Query.Set("prepared", o.PreparedImage)
 	}
 	if o.Cluster != "" {
 		r.Query.Set("cluster", o.Cluster)
@@ -333,7 +337,7 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	if err != nil {
 		return WriteResult{}, err
 	}
-	result := WriteResult{Meta: MetaOf(response.Header), Accepted: response.Status == http.StatusAccepted}
+	result := WriteResult{Meta: MetaOf(response.Header), StillInProgress: response.Status == http.StatusAccepted}
 	if len(response.Body) > 0 {
 		if err := response.Decode(&result); err != nil {
 			return WriteResult{}, err

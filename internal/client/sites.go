@@ -10,15 +10,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// JoinCluster registers a cluster if it is new, and issues a token for its agent.
+// JoinCluster registers a cluster if it is new, and issues the token with which its agent connects.
 func (c *Client) JoinCluster(ctx context.Context, name string, asked model.JoinRequest, dryRun bool) (ticket model.JoinTicket, _ error) {
 	body, err := json.Marshal(asked)
 	if err != nil {
 		return ticket, err
 	}
 	response, err := c.Do(ctx, Request{
-		Method: http.MethodPost, Path: Path("api", "v1", Clusters, name, "agent"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
-		NotTwice: !dryRun, // a late first attempt would replace the token of the second
+		Method: http.MethodPost, Path: JoinPath("api", "v1", Clusters, name, "agent"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
+		AtMostOnce: !dryRun, // a late first attempt would replace the token of the second
 	})
 	if err != nil {
 		return ticket, err
@@ -27,19 +27,20 @@ func (c *Client) JoinCluster(ctx context.Context, name string, asked model.JoinR
 	return ticket, err
 }
 
-// RevokeAgent ends the tokens of a cluster's agent.
+// RevokeAgent revokes the tokens of a cluster's agent.
 func (c *Client) RevokeAgent(ctx context.Context, name string) error {
-	_, err := c.Do(ctx, Request{Method: http.MethodDelete, Path: Path("api", "v1", Clusters, name, "agent")})
+	_, err := c.Do(ctx, Request{Method: http.MethodDelete, Path: JoinPath("api", "v1", Clusters, name, "agent")})
 	return err
 }
 
-// UpgradeAgent takes one step of the upgrade of a site's agent. image is empty for the nodes' setting.
+// UpgradeAgent takes one step of the upgrade of a site's agent. If image is empty, the image in the nodes' settings is
+// used.
 func (c *Client) UpgradeAgent(ctx context.Context, name, image string, dryRun bool) (model.AgentUpgrade, error) {
 	body, err := json.Marshal(model.AgentUpgradeRequest{Image: image})
 	if err != nil {
 		return model.AgentUpgrade{}, err
 	}
-	return Answer[model.AgentUpgrade](ctx, c, Request{
-		Method: http.MethodPost, Path: Resource(Clusters, name, "agent", "upgrade"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
+	return DoAndDecode[model.AgentUpgrade](ctx, c, Request{
+		Method: http.MethodPost, Path: APIPath(Clusters, name, "agent", "upgrade"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
 	})
 }

@@ -10,7 +10,7 @@ import (
 // platform's legacy package manager fills in their current state. Applying such a document again
 // would pin the deployment to its current clusters.
 func asStored(r Request) url.Values {
-	rest, ours := strings.CutPrefix(r.Path, Resource(Deployments))
+	rest, ours := strings.CutPrefix(r.Path, APIPath(Deployments))
 	rest = strings.TrimPrefix(rest, "/")
 	if !ours || r.Method != http.MethodGet || strings.Contains(rest, "/") || r.Query.Has("view") {
 		return r.Query

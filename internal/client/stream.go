@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Stream opens a response that is too large for memory, and retries like Do until it gets one. Once
-// the body has started, only ctx and stall, the longest allowed silence, limit it. The caller
-// closes the body.
+// Stream opens a response that is too large for memory, and retries like Do until it gets one. Once the body has
+// started, the client's timeout no longer applies: the read ends only if ctx is done, or if the server is silent for
+// longer than stall. The caller must close the body.
 func (c *Client) Stream(ctx context.Context, r Request, stall time.Duration) (*http.Response, error) {
 	trying := ctx
 	if c.cfg.Timeout > 0 {
@@ -20,7 +20,7 @@ func (c *Client) Stream(ctx context.Context, r Request, stall time.Duration) (*h
 		trying, cancel = context.WithTimeout(ctx, c.cfg.Timeout)
 		defer cancel()
 	}
-	r.each = true // stall may be longer than the timeout
+	r.tryEveryServer = true // stall may be longer than the timeout
 	var response *http.Response
 	err := c.repeat(trying, r, func(server string) (err error) {
 		response, err = c.stream(ctx, server, r, stall)
@@ -44,7 +44,7 @@ func (c *Client) stream(ctx context.Context, server string, r Request, stall tim
 	if err != nil {
 		return nil, fail(err)
 	}
-	response, err := c.reached[server].http.Do(request)
+	response, err := c.endpoints[server].http.Do(request)
 	if err != nil {
 		return nil, fail(err)
 	}
@@ -113,9 +113,9 @@ func (c *Client) uploaded(err error) error {
 	return c.failure(err, Request{Method: http.MethodPost}, &sent)
 }
 
-// closePatience is how long to wait for a transport that has received the response but still holds
+// bodyCloseTimeout is how long to wait for a transport that has received the response but still holds
 // the request body.
-const closePatience = 10 * time.Second
+const bodyCloseTimeout = 10 * time.Second
 
 // sentBody signals when the transport is done with a body.
 type sentBody struct {
@@ -144,7 +144,7 @@ func (c *Client) upload(ctx context.Context, server string, r Request, contentTy
 	// must not have two readers.
 	sent := &sentBody{ReadCloser: body, closed: make(chan struct{})}
 	defer func() {
-		late := time.NewTimer(closePatience)
+		late := time.NewTimer(bodyCloseTimeout)
 		defer late.Stop()
 		select {
 		case <-sent.closed:
@@ -154,7 +154,7 @@ func (c *Client) upload(ctx context.Context, server string, r Request, contentTy
 	}()
 	request.Body, request.ContentLength = sent, size
 	request.Header.Set("Content-Type", contentType)
-	response, err := c.reached[server].http.Do(request)
+	response, err := c.endpoints[server].http.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -37,18 +37,19 @@ type Watch struct {
 	kinds []storage.Kind
 	// Deployment, if set before the first Next, omits the units and revisions of other deployments.
 	Deployment string
-	// Patient, if set before the first Next, keeps reconnecting until ctx is done, provided that a
+	// RetryForever, if set before the first Next, keeps reconnecting until ctx is done, provided that a
 	// server has responded once.
-	Patient bool
+	RetryForever bool
 
-	// done is the index up to which all changes were delivered; seen counts the delivered changes
-	// of the next index.
+	// done is the index up to which all changes were delivered. seen counts the changes delivered so far of a later
+	// index, which may have more.
 	done uint64
 	seen struct {
 		index uint64
 		count int
 	}
-	// skip is how many changes of seen.index the current connection repeats.
+	// skip is how many changes at seen.index were already delivered before a reconnect. The new connection sends them
+	// again, and they are skipped.
 	skip int
 
 	conn     *stream
@@ -93,7 +94,7 @@ func (w *Watch) Next() (Change, error) {
 		switch {
 		case w.ctx.Err() != nil:
 			return Change{}, context.Cause(w.ctx)
-		case w.gone != nil && (compacted(err) || again(err)):
+		case w.gone != nil && (compacted(err) || isRetryable(err)):
 			// A recently restarted server has less history than the others.
 			if w.asked++; w.asked >= len(w.c.servers) {
 				return Change{}, w.gone
@@ -101,9 +102,9 @@ func (w *Watch) Next() (Change, error) {
 			w.server = (w.server + 1) % len(w.c.servers)
 			continue
 		case err == nil: // the server closed the stream cleanly
-		case !again(err):
+		case !isRetryable(err):
 			return Change{}, err
-		case w.Patient && w.answered:
+		case w.RetryForever && w.answered:
 		case w.c.cfg.Timeout > 0 && time.Since(w.lastContact) > w.c.cfg.Timeout:
 			return Change{}, err
 		}
@@ -118,7 +119,7 @@ func (w *Watch) Next() (Change, error) {
 // compacted reports whether err means that the server no longer keeps the changes.
 func compacted(err error) bool {
 	var answered *Error
-	return errors.As(err, &answered) && answered.Code == model.CodeGone && answered.Oldest > 0
+	return errors.As(err, &answered) && answered.Code == model.CodeGone && answered.OldestIndex > 0
 }
 
 // Position returns the index up to which all changes were delivered. A new watch from that index
@@ -166,15 +167,15 @@ func (w *Watch) take(m message) (Change, bool, error) {
 	}
 	switch {
 	case wire.Code == string(model.CodeGone) && wire.Oldest == 0:
-		// No changes are missing, but the set of visible resources has changed, and a new
-		// connection would not report that.
+		// No changes were lost, but the set of resources that the caller may see has changed. Return the error, because
+		// a new connection would not report it.
 		return Change{}, false, &Error{Status: http.StatusGone, Server: w.c.servers[w.server], Code: model.CodeGone, Message: wire.Error}
 	case wire.Error != "":
-		// The stream's final error. A new connection either continues, or gets the same error as
-		// its response.
+		// The server ends the stream with an error. Reconnect: the new connection either continues the stream, or gets
+		// the same error as its response.
 		return Change{}, false, nil
 	case wire.Kind == "":
-		// Only the index advanced.
+		// This is a heartbeat: it has no change, and only advances the index.
 		w.done = max(w.done, wire.Index, indexOf(m.id))
 		return Change{}, false, nil
 	case wire.Index <= w.done:
@@ -184,7 +185,7 @@ func (w *Watch) take(m message) (Change, bool, error) {
 		w.done = max(w.done, w.seen.index)
 		w.seen.index, w.seen.count, w.skip = wire.Index, 0, 0
 	}
-	// An id marks the last change up to that index.
+	// The server sends an id only with the last change of an index, so that index is complete.
 	w.done = max(w.done, indexOf(m.id))
 	if w.skip > 0 {
 		w.skip--
@@ -216,7 +217,7 @@ type stream struct {
 	silence time.Duration
 }
 
-// Read notes that the server is alive.
+// Read implements io.Reader. It restarts the stall timer whenever data arrives.
 func (s *stream) Read(b []byte) (int, error) {
 	n, err := s.body.Read(b)
 	if n > 0 {
@@ -235,7 +236,7 @@ func (w *Watch) connect() error {
 		query.Set("deployment", w.Deployment)
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
-	request, err := w.c.newRequest(ctx, server, Request{Method: http.MethodGet, Path: Resource("watch"), Query: query,
+	request, err := w.c.newRequest(ctx, server, Request{Method: http.MethodGet, Path: APIPath("watch"), Query: query,
 		Header: http.Header{"Accept": {"text/event-stream"}}})
 	if err != nil {
 		cancel()
@@ -248,7 +249,7 @@ func (w *Watch) connect() error {
 		answers = min(answers, w.c.cfg.AttemptTimeout)
 	}
 	stall := time.AfterFunc(answers, cancel)
-	response, err := w.c.reached[server].http.Do(request)
+	response, err := w.c.endpoints[server].http.Do(request)
 	if err != nil {
 		stall.Stop()
 		cancel()

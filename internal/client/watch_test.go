@@ -117,7 +117,7 @@ func TestWatchErrors(t *testing.T) {
 	defer w.Close()
 	_, err := w.Next()
 	var answered *Error
-	if !errors.As(err, &answered) || answered.Code != model.CodeGone || answered.Oldest != 17 {
+	if !errors.As(err, &answered) || answered.Code != model.CodeGone || answered.OldestIndex != 17 {
 		t.Errorf("too old: got %v", err)
 	}
 

@@ -1,6 +1,6 @@
 package config
 
-// Agents holds what the agents of sites are told.
+// Agents holds the settings that are passed to the agents of sites.
 type Agents struct {
 	// Sites reach the API at this URL, for example https://pm.example.com:8443. If empty, oprc-pm
 	// clusters join uses server.public_url, or else its own --server.

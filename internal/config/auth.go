@@ -24,7 +24,7 @@ type Auth struct {
 // AuthMode is how a node handles requests that lack the required role.
 type AuthMode string
 
-// The modes.
+// The values of AuthMode. The comment of Auth.Mode describes them.
 const (
 	AuthAuto    AuthMode = "auto"
 	AuthOff     AuthMode = "off"
@@ -32,12 +32,12 @@ const (
 	AuthEnforce AuthMode = "enforce"
 )
 
-// RefusesStrangers reports whether callers on other machines need credentials.
-func (m AuthMode) RefusesStrangers() bool { return m == AuthAuto || m == AuthEnforce }
+// RequiresRemoteCredentials reports whether callers on other machines need credentials.
+func (m AuthMode) RequiresRemoteCredentials() bool { return m == AuthAuto || m == AuthEnforce }
 
-// Guarded reports whether the node-to-node ports are protected from outsiders. Anyone who can reach
+// NodePortsProtected reports whether the node-to-node ports are protected from outsiders. Anyone who can reach
 // them can write under any identity. security is the value of cluster.security.
-func Guarded(security string, ports ...string) bool {
+func NodePortsProtected(security string, ports ...string) bool {
 	if Security(security) == SecurityRequire || Security(security) == SecurityAuto {
 		return true
 	}

@@ -27,11 +27,11 @@ type Backup struct {
 	MaxRestoreBytes int `yaml:"max_restore_bytes" default:"268435456" must:">=1048576" unit:"bytes" reread:"true"`
 }
 
-// BackupInterval is a duration, or empty for the default schedule. That is not the same as 1h: it needs
-// no destination, and its backups are kept apart from those that an operator has asked for.
+// BackupInterval is a duration, or empty for the default hourly schedule. Empty differs from 1h in two ways: it is
+// valid without a destination, and its backups are retained separately from those that an operator has asked for.
 type BackupInterval string
 
-// UnmarshalText accepts what every setting with a duration accepts.
+// UnmarshalText accepts the same formats as every other duration setting, or the empty string.
 func (i *BackupInterval) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*i = ""
@@ -42,7 +42,7 @@ func (i *BackupInterval) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Duration returns the written interval, or 0 if there is none.
+// Duration returns the configured interval, or 0 if the setting is empty.
 func (i BackupInterval) Duration() time.Duration {
 	length, _ := time.ParseDuration(string(i)) // UnmarshalText has checked it
 	return length

@@ -14,7 +14,8 @@ import (
 	"unicode/utf8"
 )
 
-// checks are the rules for strings that a must tag can name. In a list they apply to each item.
+// checks maps the rule names that a setting's struct tag "must" can contain to the functions that validate a string.
+// For a list, the rule applies to each item.
 var checks = map[string]func(string) error{
 	"address":   checkAddr,
 	"url":       checkURL,
@@ -23,7 +24,7 @@ var checks = map[string]func(string) error{
 	"seed":      checkSeed,
 	"origins":   checkOrigins,
 	"public":    checkPublicURL,
-	"certified": checkCertified,
+	"certified": checkCertificateName,
 	"target":    checkTarget,
 	"severity":  checkSeverity,
 	"pattern":   checkPattern,
@@ -180,10 +181,11 @@ func checkIP(text string) error {
 	return nil
 }
 
-// checkWord accepts a possible name or address, or the empty string.
+// checkWord accepts text that could be a name or an address, because it has no spaces, quotes or slashes. It also
+// accepts the empty string.
 func checkWord(text string) error {
 	if strings.ContainsFunc(text, func(r rune) bool {
-		return r <= ' ' || r == utf8.RuneError || r == '/' || r == '"' || r == '\'' || isAround(r)
+		return r <= ' ' || r == utf8.RuneError || r == '/' || r == '"' || r == '\'' || isSpaceOrInvisible(r)
 	}) {
 		return fmt.Errorf("%q must not contain spaces, quotes or /", text)
 	}
@@ -228,8 +230,8 @@ func checkClusterName(name string) error {
 	return nil
 }
 
-// checkCertified accepts text that can be part of a name in a certificate.
-func checkCertified(name string) error {
+// checkCertificateName accepts text that can be part of a name in a certificate.
+func checkCertificateName(name string) error {
 	if name == "" || len(name) > maxClusterName || strings.ContainsFunc(name, func(c rune) bool {
 		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("-_.", c)
 	}) {

@@ -45,20 +45,21 @@ type Config struct {
 	// without a min_scale then get a min_scale of 1, so that they keep a pod when idle; running
 	// units are not changed. Responses also show what each deployment runs and where, unless the
 	// request sets ?view=.
-	Compatible Compatible `yaml:"compatible" default:"" must:"field|"`
+	Compatible CompatibilityMode `yaml:"compatible" default:"" must:"field|"`
 
-	// Warnings describe harmless oddities in the environment.
+	// Warnings holds messages about harmless problems that were found while the settings were loaded, such as unknown
+	// environment variables.
 	Warnings []string `yaml:"-"`
 	// Sources maps the key of each setting that was given to where its value came from.
 	Sources map[string]string `yaml:"-"`
 }
 
-// Compatible names the program that oprc-pm replaces. Where that program behaves differently and
+// CompatibilityMode names the program that oprc-pm replaces. Where that program behaves differently and
 // its clients rely on it, oprc-pm imitates it.
-type Compatible string
+type CompatibilityMode string
 
-// CompatibleField is the platform's legacy package manager.
-const CompatibleField Compatible = "field"
+// CompatibleWithLegacy makes oprc-pm imitate the platform's legacy package manager.
+const CompatibleWithLegacy CompatibilityMode = "field"
 
 // Packages holds the defaults for storing and deleting packages.
 type Packages struct {

@@ -116,7 +116,7 @@ func TestSpecificationFile(t *testing.T) {
 	wantIneffective := []string{
 		"crm.clusters.production-east.tls", "crm.clusters.production-east.authentication", "crm.clusters.staging.tls",
 	}
-	if diff := cmp.Diff(wantIneffective, got.Ineffective()); diff != "" {
+	if diff := cmp.Diff(wantIneffective, got.IneffectiveSettings()); diff != "" {
 		t.Errorf("ineffective (-want +got):\n%s", diff)
 	}
 }
@@ -243,7 +243,7 @@ func TestPrecedence(t *testing.T) {
 		"storage and cascade": {env: []string{"STORAGE_TYPE=Memory", "PACKAGE_DELETE_CASCADE=yes"}, want: func(c *Config) {
 			c.Storage.Type, c.Packages.DeleteCascade = StorageMemory, true
 		}},
-		"compatible":     {file: "compatible: x", env: []string{"OPRC_COMPATIBLE=Field"}, want: func(c *Config) { c.Compatible = CompatibleField }},
+		"compatible":     {file: "compatible: x", env: []string{"OPRC_COMPATIBLE=Field"}, want: func(c *Config) { c.Compatible = CompatibleWithLegacy }},
 		"numeric secret": {file: "storage: {etcd: {password: 0123}}", want: func(c *Config) { c.Storage.Etcd.Password = "0123" }},
 		"anchors":        {file: "x: &x {base_url: 'http://a'}\n", want: nil},
 	} {
@@ -405,7 +405,7 @@ func TestOrchestrationFromTheEnvironment(t *testing.T) {
 	if diff := cmp.Diff(want, got.CRM); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"crm.health_cache_ttl", "crm.deploy.max_retries"}, got.Ineffective()); diff != "" {
+	if diff := cmp.Diff([]string{"crm.health_cache_ttl", "crm.deploy.max_retries"}, got.IneffectiveSettings()); diff != "" {
 		t.Errorf("ineffective (-want +got):\n%s", diff)
 	}
 }

@@ -149,9 +149,9 @@ type CRMCluster struct {
 	Kubernetes Kubernetes `yaml:"kubernetes"`
 }
 
-// InClear reports whether a CRM is called in plaintext although TLS was requested. Such a CRM gets
+// PlaintextDespiteTLS reports whether a CRM is called in plaintext although TLS was requested. Such a CRM gets
 // no credentials, because they could be intercepted.
-func (c CRMCluster) InClear() bool {
+func (c CRMCluster) PlaintextDespiteTLS() bool {
 	return c.TLS.Enabled && strings.HasPrefix(strings.ToLower(c.BaseURL), "http://")
 }
 
@@ -220,13 +220,14 @@ func DefaultCRMCluster() CRMCluster {
 	return c
 }
 
-// settle normalizes the settings after they have been read.
-func (c *CRMCluster) settle() {
+// normalize normalizes the settings after they have been read.
+func (c *CRMCluster) normalize() {
 	if c.APIKey != "" {
 		c.Authentication = Authentication{AuthType: AuthBearer, Token: c.APIKey}
 		c.APIKey = ""
 	}
-	// In existing files and environments, 0 means no timeout. Here every call has a timeout.
+	// In existing configuration files and environment variables, 0 means no timeout. oprc-pm gives every call a
+	// timeout, so it uses the default instead.
 	if c.Timeout == 0 {
 		c.Timeout = DefaultCRMCluster().Timeout
 	}

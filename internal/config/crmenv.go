@@ -129,7 +129,7 @@ func (c *CRMCluster) applyEnv(prefix string, env environment) []error {
 			errs = append(errs, err)
 		}
 	}
-	c.settle()
+	c.normalize()
 	return errs
 }
 
@@ -159,7 +159,7 @@ func clustersFromJSON(variable string, env environment) (map[string]CRMCluster, 
 	return clusters, r.errs
 }
 
-// byName turns a list of clusters, each with its name, into a section.
+// byName converts a list of clusters, each with a key "name", into a map from the names to the clusters.
 func (r *reader) byName(list *model.Tree) *model.Tree {
 	section := &model.Tree{Kind: model.TreeObject}
 	for _, item := range list.Content {

@@ -20,8 +20,8 @@ type namedVariable struct {
 	value          string
 }
 
-// applyNamed applies these variables. It keeps tokens that match no cluster, because the cluster
-// may be added at run time.
+// applyNamed applies the variables CRM_<NAME>_URL and CRM_<NAME>_TOKEN to the clusters. It keeps tokens that match no
+// cluster, because the cluster may be added at run time.
 func (c *CRM) applyNamed(env environment) []error {
 	var errs []error
 	for _, v := range namedVariables(env) {
@@ -45,8 +45,8 @@ func (c *CRM) applyNamed(env environment) []error {
 	return errs
 }
 
-// namedVariables returns the variables in order. If two refer to the same cluster, the abbreviated
-// one comes first, so that the one with the full name wins.
+// namedVariables returns all variables of the form CRM_<NAME>_URL and CRM_<NAME>_TOKEN, the shortest NAME first. So if
+// two refer to the same cluster, the one with the full name is applied last and wins.
 func namedVariables(env environment) []namedVariable {
 	var found []namedVariable
 	for _, variable := range slices.Sorted(maps.Keys(env.values)) {

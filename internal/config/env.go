@@ -47,10 +47,11 @@ func newEnvironment(environ []string) environment {
 	return env
 }
 
-// Variable returns one variable from an environment in os.Environ format, with surrounding spaces
+// EnvValue returns one variable from an environment in os.Environ format, with surrounding spaces
 // and quotes removed. It returns "" if the variable is not set.
-func Variable(environ []string, name string) string {
-	// Every command asks hundreds of times while it declares its flags, mostly in vain.
+func EnvValue(environ []string, name string) string {
+	// This is a fast path. Every command calls this function hundreds of times while it declares its flags, mostly for
+	// variables that are not set.
 	if !slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, name) }) {
 		return ""
 	}
@@ -78,7 +79,7 @@ func isPortLink(name, value string) bool {
 	return strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
-// warnOfLinks warns about settings whose variable was set by a service link.
+// warnOfLinks warns if a variable that Kubernetes has set for a Service has the same name as the variable of a setting.
 func (c *Config) warnOfLinks(env environment) {
 	for _, name := range slices.Sorted(maps.Keys(env.links)) {
 		if env.used[name] {
@@ -133,7 +134,8 @@ func (env environment) apply(s setting, variables ...string) (string, error) {
 	return found, nil
 }
 
-// unquoteFor also accepts a list whose items are quoted individually. It keeps the quotes of JSON.
+// unquoteFor is like unquote, for the value of the setting s. If s is a list or a map, its items may also be quoted
+// individually. The quotes inside a JSON object are kept.
 func unquoteFor(s setting, raw string) (string, error) {
 	text, err := unquote(raw)
 	if kind := s.value.Kind(); kind != reflect.Slice && kind != reflect.Map || !strings.ContainsAny(text, `"'`) || strings.HasPrefix(text, "{") {
@@ -177,8 +179,8 @@ func (c *Config) ApplyEnv(environ []string) error {
 	return errors.Join(errs...)
 }
 
-// applyNamed reads named sections from a variable that holds them as JSON. Errors never quote the
-// text, because it may contain secrets.
+// applyNamed reads a map of named sections, such as issuers or webhooks, from the environment variable that holds it as
+// JSON. Errors never quote the text, because it may contain secrets.
 func (c *Config) applyNamed(s setting, env environment) []error {
 	variable := s.variables()[0]
 	text := env.text(variable)

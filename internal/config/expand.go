@@ -9,10 +9,10 @@ import (
 // LookupFunc finds an environment variable, as os.LookupEnv does.
 type LookupFunc func(name string) (value string, ok bool)
 
-// expand replaces ${NAME} and ${NAME:-default} in text. As in a shell, the default is used if the
-// variable is unset or empty. An unset variable without a default is an error, because a forgotten
-// token must not become an empty one. If needed is true, so is an empty variable. $${ produces a
-// literal ${. Errors show only variable names, because the text may be a secret.
+// expand replaces ${NAME} and ${NAME:-default} in text. As in a shell, the default is used if the variable is unset or
+// empty. An unset variable without a default is an error, because a forgotten token must not become an empty one. If
+// needed is true, an empty variable without a default is an error too. $${ produces a literal ${. Errors show only
+// variable names, because the text may be a secret.
 func expand(text string, lookup LookupFunc, needed bool) (string, error) {
 	var out strings.Builder
 	for {

@@ -40,7 +40,8 @@ func ListenError(key string, err error) error {
 		return nil
 	}
 	for _, known := range listenHints {
-		// Some libraries keep only the text of the error. %.0w prints nothing, and lets errors.Is find it again.
+		// Also compare the text, because some libraries do not wrap the error. The verb %.0w wraps known.err without
+		// printing it, so that errors.Is finds it in the result.
 		if errors.Is(err, known.err) || strings.Contains(err.Error(), known.err.Error()) {
 			return fmt.Errorf("%w%.0w: %s (%s)", err, known.err, known.hint, HowToSet(key))
 		}

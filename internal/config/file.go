@@ -36,13 +36,13 @@ func (c *Config) note(key, source string) {
 	c.Sources[key] = source
 }
 
-// A reader walks a document and the settings that it fills in parallel.
+// A reader walks a parsed configuration file and the struct of settings side by side, and fills in the settings.
 type reader struct {
 	// name is the document's name, for errors.
 	name   string
 	lookup LookupFunc
 	note   func(key, source string)
-	// warn, if not nil, reports harmless oddities.
+	// warn, if not nil, reports harmless problems in the document.
 	warn func(format string, args ...any)
 	errs []error
 	// open marks the nodes that are being read, to detect a node that contains itself.
@@ -101,7 +101,8 @@ func (r *reader) read(n *model.Tree, s setting) {
 func (r *reader) scalar(n *model.Tree, s setting) {
 	text, ok := r.text(n, s.key, s.protects())
 	if words := s.alternatives(); ok && text == "" && s.protects() && words != nil && !slices.Contains(words, "") {
-		// ${MODE:-} can name its default, so it has no reason to fall back to ours.
+		// Refuse an empty value, such as from ${MODE:-}, instead of silently using our default, which could turn a
+		// protection off. The file can name its own default: ${MODE:-enforce}.
 		r.report(n, s.key, "must be "+orList(words)+", is empty")
 		return
 	}
@@ -180,8 +181,8 @@ func (r *reader) merged(n *model.Tree, path string) []entry {
 	return nil
 }
 
-// section reads the entries of a section. prefix is prepended to its keys, because existing files
-// use a section, such as metrics with port, for what is a single setting here.
+// section reads the entries of a section. prefix is prepended to its keys. It is needed because existing files write
+// some of our single settings as a nested section, such as the key port in a section metrics.
 func (r *reader) section(n *model.Tree, section reflect.Value, path, prefix string) {
 	if n.Kind != model.TreeObject {
 		r.report(n, path, "must be a section (keys below it)")
@@ -290,8 +291,8 @@ func setPort(addr *string, port string) error {
 	return nil
 }
 
-// table reads a map whose names the file chooses: clusters, issuers and labels. Other names that an
-// earlier file set are kept.
+// table reads a map whose keys the user chooses, such as clusters, issuers and labels. Entries that an earlier file has
+// set are kept.
 func (r *reader) table(n *model.Tree, s setting) {
 	if n.Kind != model.TreeObject {
 		r.report(n, s.key, "must be a section (names below it)")
@@ -310,7 +311,7 @@ func (r *reader) table(n *model.Tree, s setting) {
 		}
 		r.read(e.value, setting{key: join(s.key, e.key.Text), tag: s.tag, value: value})
 		if cluster, ok := value.Addr().Interface().(*CRMCluster); ok {
-			cluster.settle()
+			cluster.normalize()
 		}
 		table.SetMapIndex(reflect.ValueOf(e.key.Text), value)
 	}
@@ -329,8 +330,8 @@ func (r *reader) sections(n *model.Tree, s setting) {
 	s.value.Set(list)
 }
 
-// list reads a sequence. A single comma-separated value, as a variable can hold it, is read by
-// scalar instead.
+// list reads a list of values. A single comma-separated value, such as from a variable, is read by the method scalar
+// instead.
 func (r *reader) list(n *model.Tree, s setting) {
 	items := []string{}
 	for i, item := range n.Content {

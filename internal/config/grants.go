@@ -50,7 +50,7 @@ func ReadGrants(data []byte) (GrantsFile, error) {
 	return f, errors.Join(r.errs...)
 }
 
-// YAML writes the file.
+// YAML encodes the grants file as YAML.
 func (f GrantsFile) YAML() ([]byte, error) {
 	text, err := yaml.Marshal(f)
 	if err != nil {

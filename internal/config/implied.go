@@ -6,12 +6,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 )
 
-// impliedDefaults returns the defaults as server.insecure and server.tls_dir of c change them.
+// impliedDefaults returns the default settings, adjusted for server.tls_dir if c sets that, and otherwise for
+// server.insecure.
 func (c *Config) impliedDefaults() Config {
 	d := DefaultConfig()
 	if c.Server.TLSDir == "" {
 		d.Auth.Mode = AuthOff
-		// Open ports between the nodes would defeat a written enforce.
+		// If auth.mode is explicitly enforce, keep the default of cluster.security, because unprotected ports between
+		// the nodes would defeat the access control.
 		if c.Auth.Mode != AuthEnforce {
 			d.Cluster.Security = SecurityOff
 		}
@@ -19,23 +21,23 @@ func (c *Config) impliedDefaults() Config {
 	}
 	file := func(name string) string { return filepath.Join(c.Server.TLSDir, name) }
 	d.Auth.Mode = AuthEnforce
-	d.Cluster.TLS = NodeTLS{CertFile: file(pki.NodeCert), KeyFile: file(pki.NodeKey), CAFile: file(pki.AuthorityCert(pki.Nodes))}
+	d.Cluster.TLS = NodeTLS{CertFile: file(pki.NodeCert), KeyFile: file(pki.NodeKey), CAFile: file(pki.AuthorityCertFile(pki.UseNodes))}
 	d.Cluster.GossipKeysFile = file(pki.GossipFile)
-	d.Server.TLS = ServerTLS{CertFile: file(pki.APICert), KeyFile: file(pki.APIKey), ClientCAFile: file(pki.AuthorityCert(pki.Clients))}
+	d.Server.TLS = ServerTLS{CertFile: file(pki.APICert), KeyFile: file(pki.APIKey), ClientCAFile: file(pki.AuthorityCertFile(pki.UseClients))}
 	d.Server.HTTPSAddr = "0.0.0.0:8443"
-	// Nodes over etcd call each other on the plain port.
-	if c.Storage.Type != StorageEtcd && !c.NamesOnlyEtcd() {
+	// Limit plain HTTP to loopback, except with etcd storage, where the nodes call each other on that port.
+	if c.Storage.Type != StorageEtcd && !c.HasEtcdWithoutStorageType() {
 		d.Server.HTTPAddr = "127.0.0.1:8080"
 	}
 	return d
 }
 
-// NamesOnlyEtcd reports whether the settings name an etcd, but no storage type.
-func (c *Config) NamesOnlyEtcd() bool {
+// HasEtcdWithoutStorageType reports whether storage.etcd.endpoints was set, but storage.type was not.
+func (c *Config) HasEtcdWithoutStorageType() bool {
 	return c.Sources["storage.type"] == "" && c.Sources["storage.etcd.endpoints"] != ""
 }
 
-// implySecurity turns auto into require if the node has all that encryption needs.
+// implySecurity changes Security from auto to require if all files that encryption needs are configured.
 func (n *Node) implySecurity() {
 	if n.Security == SecurityAuto && len(n.missingFiles()) == 0 {
 		n.Security = SecurityRequire

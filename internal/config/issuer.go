@@ -55,19 +55,21 @@ func DefaultIssuer() Issuer {
 	return i
 }
 
-// ownPrincipals are the name prefixes of the principals that the nodes authenticate themselves.
-var ownPrincipals = []string{"token", "local", "cert", "node"}
+// builtinPrincipalPrefixes are the name prefixes of the principals that the nodes authenticate themselves.
+var builtinPrincipalPrefixes = []string{"token", "local", "cert", "node"}
 
-// OwnPrincipal reports whether the nodes themselves authenticate the principals with this prefix.
-func OwnPrincipal(prefix string) bool { return slices.Contains(ownPrincipals, prefix) }
+// IsBuiltinPrincipalPrefix reports whether the nodes themselves authenticate the principals with this prefix.
+func IsBuiltinPrincipalPrefix(prefix string) bool {
+	return slices.Contains(builtinPrincipalPrefixes, prefix)
+}
 
 // issuers validates the trusted issuers.
 func (v *validator) issuers(issuers map[string]Issuer) {
 	names := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(issuers)) {
 		issuer, key := issuers[name], "auth.issuers."+name
-		v.wrap(key, checkCertified(name))
-		v.check(!OwnPrincipal(name), key, "%q is reserved for built-in principals: choose another name", name)
+		v.wrap(key, checkCertificateName(name))
+		v.check(!IsBuiltinPrincipalPrefix(name), key, "%q is reserved for built-in principals: choose another name", name)
 		for _, s := range settingsOf(reflect.ValueOf(&issuer).Elem(), key) {
 			v.wrap(s.key, s.check())
 		}

@@ -7,7 +7,7 @@ import (
 
 // A File is a configuration file.
 type File struct {
-	// Name is for errors.
+	// Name is the file's name, which is used in error messages.
 	Name string
 	Data []byte
 }
@@ -23,7 +23,8 @@ func Load(name string, file []byte, environ []string, flags ...*Flag) (Config, e
 func LoadFiles(files []File, environ []string, flags ...*Flag) (Config, error) {
 	c, err := overlay(DefaultConfig(), files, environ, flags)
 	if err == nil && (c.Server.Insecure || c.Server.TLSDir != "") {
-		// These two only change defaults, so everything that was written goes on top again.
+		// server.insecure and server.tls_dir only change defaults, so apply the files, the environment and the flags
+		// again on top of the changed defaults.
 		c, err = overlay(c.impliedDefaults(), files, environ, flags)
 	}
 	if err != nil {

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// shortestMasked is the minimum length of a secret that is masked in texts. A shorter one would
+// minMaskedLength is the minimum length of a secret that is masked in texts. A shorter one would
 // match parts of too many words.
-const shortestMasked = 6
+const minMaskedLength = 6
 
 // Masker returns a function that hides all configured secrets, and passwords in URLs, in any text.
 func (c Config) Masker() func(text string) string {
 	var secrets []string
 	collectSecrets(reflect.ValueOf(c), &secrets)
-	if key := c.Backup.S3.AccessKey; len(key) >= shortestMasked { // half of a credential
+	if key := c.Backup.S3.AccessKey; len(key) >= minMaskedLength { // half of a credential
 		secrets = append(secrets, key)
 	}
 	// Mask the longest first, because one secret may contain another.
@@ -37,7 +37,7 @@ func (c Config) Masker() func(text string) string {
 func collectSecrets(v reflect.Value, found *[]string) {
 	switch v.Kind() {
 	case reflect.String:
-		if secret, ok := v.Interface().(Secret); ok && len(secret) >= shortestMasked {
+		if secret, ok := v.Interface().(Secret); ok && len(secret) >= minMaskedLength {
 			*found = append(*found, secret.Reveal())
 		}
 	case reflect.Struct:

@@ -89,8 +89,8 @@ func portOf(host string) int {
 	return len(host)
 }
 
-// isPort reports whether a text starts with a port, or with nothing, rather than with a word.
-// Messages contain the literal HOST:PORT.
+// isPort reports whether a text is empty or starts with a port number, rather than with a word that could be a
+// password. The placeholder PORT counts as a number, because messages contain the literal HOST:PORT.
 func isPort(text string) bool {
 	rest := strings.TrimLeft(strings.Replace(text, "PORT", "0", 1), "0123456789")
 	return rest == "" || rest != text && strings.IndexByte(":;,.)]}>", rest[0]) >= 0

@@ -39,12 +39,12 @@ const (
 	pathOTLP = "/v1/traces"
 )
 
-// tracesPath matches paths of an API for traces, such as /v1/traces and /v2/trace/otlp. Other
-// paths, such as /otlp, are the base for all signals.
+// tracesPath matches URL paths that already name an API for traces, such as /v1/traces and /v2/trace/otlp. Any other
+// path, such as /otlp, is a base path to which pathOTLP is appended.
 var tracesPath = regexp.MustCompile(`/v\d+/traces?(/|$)`)
 
-// Collector returns the URL that traces are sent to, or "" if tracing is off.
-func (c Config) Collector() string {
+// TraceCollectorURL returns the URL that traces are sent to, or "" if tracing is off.
+func (c Config) TraceCollectorURL() string {
 	o := c.Observability
 	text, jaeger := o.OTLPEndpoint, false
 	if text == "" {

@@ -52,10 +52,10 @@ func TestCollector(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := c.Collector(); got != tt.want || c.Observability.TraceRatio != tt.ratio {
+			if got := c.TraceCollectorURL(); got != tt.want || c.Observability.TraceRatio != tt.ratio {
 				t.Errorf("got %q at %v, want %q at %v", got, c.Observability.TraceRatio, tt.want, tt.ratio)
 			}
-			if got := c.Ineffective(); !slices.Equal(got, tt.ineffective) || len(c.Warnings) != tt.warnings {
+			if got := c.IneffectiveSettings(); !slices.Equal(got, tt.ineffective) || len(c.Warnings) != tt.warnings {
 				t.Errorf("without effect: %v, warnings %q", got, c.Warnings)
 			}
 		})

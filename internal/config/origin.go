@@ -9,10 +9,10 @@ import (
 
 // Keywords that server.cors_allow_origin accepts in addition to origins.
 const (
-	// AnyOrigin: pages of any origin may read and write.
+	// AnyOrigin lets web pages of any origin read and write.
 	AnyOrigin = "*"
-	// ReadsFromAny: pages of any origin may read.
-	ReadsFromAny = "reads"
+	// AnyOriginReadOnly lets web pages of any origin read.
+	AnyOriginReadOnly = "reads"
 )
 
 // opaqueOrigin is sent by pages that have no origin: files, sandboxed frames.
@@ -55,9 +55,9 @@ func SplitHost(text string) (host, port string) {
 	return text, ""
 }
 
-// Local reports whether the page is served from the browser's own machine, such as a user interface
+// IsLocal reports whether the page is served from the browser's own machine, such as a user interface
 // under development or one behind a forwarded port.
-func (o Origin) Local() bool {
+func (o Origin) IsLocal() bool {
 	if name := strings.TrimSuffix(o.Host, "."); name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
@@ -65,14 +65,14 @@ func (o Origin) Local() bool {
 	return err == nil && (addr.Unmap().IsLoopback() || addr.IsUnspecified())
 }
 
-// Numeric reports whether the origin's host is an IP address rather than a name.
-func (o Origin) Numeric() bool {
+// IsIPAddress reports whether the origin's host is an IP address rather than a name.
+func (o Origin) IsIPAddress() bool {
 	_, err := netip.ParseAddr(strings.Trim(o.Host, "[]"))
 	return err == nil
 }
 
-// OriginWords yields the items of server.cors_allow_origin.
-func OriginWords(setting string) iter.Seq[string] {
+// SplitOrigins yields the items of server.cors_allow_origin.
+func SplitOrigins(setting string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for word := range strings.FieldsFuncSeq(setting, func(r rune) bool { return r == ',' || r == ' ' }) {
 			if !yield(strings.TrimSuffix(word, "/")) {
@@ -82,11 +82,11 @@ func OriginWords(setting string) iter.Seq[string] {
 	}
 }
 
-// checkOrigins accepts a list of origins and the keywords above, or the empty string.
+// checkOrigins accepts a list of origins and the keywords AnyOrigin and AnyOriginReadOnly, or the empty string.
 func checkOrigins(setting string) error {
-	for word := range OriginWords(setting) {
-		if _, ok := ParseOrigin(word); !ok && word != AnyOrigin && word != ReadsFromAny {
-			return fmt.Errorf("%q must be %s, %s or an origin such as https://ui.example.com", word, AnyOrigin, ReadsFromAny)
+	for word := range SplitOrigins(setting) {
+		if _, ok := ParseOrigin(word); !ok && word != AnyOrigin && word != AnyOriginReadOnly {
+			return fmt.Errorf("%q must be %s, %s or an origin such as https://ui.example.com", word, AnyOrigin, AnyOriginReadOnly)
 		}
 	}
 	return nil

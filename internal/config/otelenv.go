@@ -29,7 +29,7 @@ func (c *Config) applyOTel(env environment) {
 		c.note("observability.otlp_endpoint", name)
 	}
 	for name, off := range map[string]bool{"OTEL_TRACES_ENABLED": false, "OTEL_SDK_DISABLED": true} {
-		if value, err := parseTruth(env.text(name)); err == nil && value == off {
+		if value, err := parseBool(env.text(name)); err == nil && value == off {
 			o.TracingEnabled = false
 			c.note("observability.tracing_enabled", name)
 		}

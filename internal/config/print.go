@@ -25,9 +25,9 @@ func (c Config) YAML() ([]byte, error) {
 	return []byte(MaskURLs(out.String())), nil
 }
 
-// Ineffective lists the settings that were given but have no effect. They are accepted for
+// IneffectiveSettings lists the settings that were given but have no effect. They are accepted for
 // compatibility with existing files and environments. The program should report them at startup.
-func (c Config) Ineffective() []string {
+func (c Config) IneffectiveSettings() []string {
 	var keys []string
 	for _, s := range c.settings() {
 		unsaid := s
@@ -35,10 +35,10 @@ func (c Config) Ineffective() []string {
 		if s.tag.Get("ignored") != "" && (unsaid.set(s.tag.Get("default")) != nil || !s.value.Equal(unsaid.value)) {
 			keys = append(keys, s.key)
 		}
-		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && c.Collector() == "" {
+		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && c.TraceCollectorURL() == "" {
 			keys = append(keys, s.key) // not a URL
 		}
-		if e := c.Storage.Etcd; s.key == "storage.etcd.endpoints" && c.Storage.Type == StorageEtcd && e.InClear() && e.TLS != (TLS{}) {
+		if e := c.Storage.Etcd; s.key == "storage.etcd.endpoints" && c.Storage.Type == StorageEtcd && e.IsPlaintext() && e.TLS != (TLS{}) {
 			keys = append(keys, "storage.etcd.tls")
 		}
 		if s.key != "crm.clusters" {
@@ -48,7 +48,7 @@ func (c Config) Ineffective() []string {
 			// Only https:// in the URL turns TLS on.
 			if cluster := c.CRM.Clusters[name]; cluster.TLS != (TLS{}) && strings.HasPrefix(cluster.BaseURL, "http://") {
 				keys = append(keys, s.key+"."+name+".tls")
-				if cluster.InClear() && cluster.Authentication != (Authentication{}) && cluster.Authentication.AuthType != AuthNone {
+				if cluster.PlaintextDespiteTLS() && cluster.Authentication != (Authentication{}) && cluster.Authentication.AuthType != AuthNone {
 					keys = append(keys, s.key+"."+name+".authentication")
 				}
 			}

@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// A setting is a field with a key, or a section of such fields.
+// A setting is a field of the configuration that has a YAML key: a single value, or a section that contains more
+// settings.
 type setting struct {
 	// key is the full key, such as server.max_conns.
 	key   string
@@ -17,8 +18,8 @@ type setting struct {
 	value reflect.Value
 }
 
-// keyedFields returns the fields of a section that have a key, which replaces their Name. It includes
-// those of embedded structs. If deep is set, an inner section is replaced by its own fields.
+// keyedFields returns the fields of a section that have a YAML key, with that key in place of their Name. It includes
+// the fields of embedded structs. If deep is set, an inner section is replaced by its own fields.
 func keyedFields(section reflect.Type, deep bool) (found []reflect.StructField) {
 	for field := range section.Fields() {
 		field.Name, _, _ = strings.Cut(field.Tag.Get("yaml"), ",")
@@ -35,7 +36,8 @@ func keyedFields(section reflect.Type, deep bool) (found []reflect.StructField) 
 	return found
 }
 
-// settingsAt returns the settings that some keyedFields of a section hold.
+// settingsAt returns a setting for each of the given fields of a section. fields must come from keyedFields, and path
+// is the section's key.
 func settingsAt(section reflect.Value, path string, fields []reflect.StructField) []setting {
 	found := make([]setting, len(fields))
 	for i := range fields {
@@ -57,7 +59,8 @@ func settingsOf(section reflect.Value, path string) []setting {
 	return settingsAt(section, path, keyedFields(section.Type(), true))
 }
 
-// configFields is computed once, because every command needs it several times.
+// configFields returns the keyedFields of Config. They are computed only once, because every command needs them several
+// times.
 var configFields = sync.OnceValue(func() []reflect.StructField { return keyedFields(reflect.TypeFor[Config](), true) })
 
 // named reports whether the setting is a map of sections with user-chosen names.

@@ -5,24 +5,24 @@ import (
 	"reflect"
 )
 
-// changes reports whether the setting takes effect when a running node rereads its settings.
-func (s setting) changes() bool { return s.tag.Get("reread") != "" }
+// isReloadable reports whether the setting takes effect when a running node rereads its settings.
+func (s setting) isReloadable() bool { return s.tag.Get("reread") != "" }
 
-// Rereadable lists the settings that take effect when a running node rereads its settings.
-func Rereadable() []string {
+// ReloadableKeys lists the settings that take effect when a running node rereads its settings.
+func ReloadableKeys() []string {
 	var keys []string
 	var c Config
 	for _, s := range c.settings() {
-		if s.changes() {
+		if s.isReloadable() {
 			keys = append(keys, s.key)
 		}
 	}
 	return keys
 }
 
-// Reread returns the settings of a node that was running with c and has just read fresh. Settings
-// that can change at run time come from fresh, and all others from c. changed lists the settings
-// that now have a new value, and waiting lists those whose new value requires a restart.
+// Reread merges newly loaded settings, fresh, into the settings c of a running node. Settings that can change at run
+// time come from fresh, and all others from c. changed lists the keys that now have a new value, and waiting lists the
+// keys whose new value requires a restart.
 func (c Config) Reread(fresh Config) (now Config, changed, waiting []string) {
 	now = c
 	now.Sources = maps.Clone(c.Sources)
@@ -30,7 +30,7 @@ func (c Config) Reread(fresh Config) (now Config, changed, waiting []string) {
 	for i, s := range now.settings() {
 		switch other := others[i]; {
 		case reflect.DeepEqual(s.value.Interface(), other.value.Interface()) || s.tag.Get("ignored") != "":
-		case s.changes():
+		case s.isReloadable():
 			s.value.Set(other.value)
 			changed = append(changed, s.key)
 			if source, given := fresh.Sources[s.key]; given {

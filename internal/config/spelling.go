@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// respell rewrites addresses whose meaning is clear into the form that the node needs. They are not
-// refused, because a single node has always started with them: only its peers could not reach it.
+// respell normalizes addresses that are written in the wrong form but whose meaning is clear. They are not refused,
+// because a single node has always been able to start with them: they only kept its peers from reaching it.
 func (c *Config) respell() {
 	host := c.Cluster.AdvertiseHost
 	if name, port, err := net.SplitHostPort(host); err == nil && checkPort(port) == nil {
@@ -23,7 +23,7 @@ func (c *Config) respell() {
 	}
 	c.Cluster.AdvertiseHost = host
 
-	// The scheme decides whether the connection is encrypted.
+	// Convert the scheme https to lower case, because the scheme decides whether the connection is encrypted.
 	for i, endpoint := range c.Storage.Etcd.Endpoints {
 		if scheme, rest, found := strings.Cut(endpoint, "://"); found && strings.EqualFold(scheme, "https") {
 			c.Storage.Etcd.Endpoints[i] = "https://" + rest
@@ -31,8 +31,8 @@ func (c *Config) respell() {
 	}
 }
 
-// InClear reports whether the endpoints turn TLS off, whatever the TLS settings say. As in etcd's
+// IsPlaintext reports whether the endpoints turn TLS off, whatever the TLS settings say. As in etcd's
 // own client, the first endpoint decides for all.
-func (e Etcd) InClear() bool {
+func (e Etcd) IsPlaintext() bool {
 	return len(e.Endpoints) > 0 && strings.HasPrefix(e.Endpoints[0], "http://")
 }

@@ -47,8 +47,8 @@ func TestEtcdEndpointsAndTLS(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := c.Storage.Etcd.Endpoints[0]; got != tt.want || !slices.Equal(c.Ineffective(), tt.ineffective) {
-			t.Errorf("%s: got %q, without effect %q; want %q, %q", tt.given, got, c.Ineffective(), tt.want, tt.ineffective)
+		if got := c.Storage.Etcd.Endpoints[0]; got != tt.want || !slices.Equal(c.IneffectiveSettings(), tt.ineffective) {
+			t.Errorf("%s: got %q, without effect %q; want %q, %q", tt.given, got, c.IneffectiveSettings(), tt.want, tt.ineffective)
 		}
 	}
 }

@@ -27,7 +27,8 @@ const (
 	StorageMemory StorageType = "memory"
 )
 
-// Memory has no settings yet; the specification's files may name the section.
+// Memory has no settings yet. It exists because configuration files that follow the platform's specification may
+// contain the section.
 type Memory struct{}
 
 // Etcd configures the connection to a shared etcd.

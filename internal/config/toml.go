@@ -20,7 +20,7 @@ func parseTOML(data []byte) (*model.Tree, error) {
 		text := strings.TrimPrefix(err.Error(), "toml: ")
 		if located := new(toml.DecodeError); errors.As(err, &located) {
 			line, column := located.Position()
-			if c := foreignAt(data, line, column); c != 0 {
+			if c := nonASCIIAt(data, line, column); c != 0 {
 				text = fmt.Sprintf("%q (%U) stands where TOML allows only spaces, names and straight quotes", c, c)
 			}
 			return nil, fmt.Errorf("line %d: %s", line, text)
@@ -48,9 +48,9 @@ func parseTOML(data []byte) (*model.Tree, error) {
 	return root, p.Error()
 }
 
-// foreignAt returns the character at a position if it is not ASCII; the library reports only its
-// first byte. Such spaces and quotes come from text that was copied from a web page.
-func foreignAt(data []byte, line, column int) rune {
+// nonASCIIAt returns the character at a position if it is not ASCII, and otherwise 0. The TOML library reports only
+// such a character's first byte. Non-ASCII spaces and quotes typically come from text that was copied from a web page.
+func nonASCIIAt(data []byte, line, column int) rune {
 	for ; line > 1; line-- {
 		_, data, _ = bytes.Cut(data, []byte{'\n'})
 	}

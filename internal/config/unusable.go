@@ -8,7 +8,8 @@ type UnusableError struct{ err error }
 func (e *UnusableError) Error() string { return e.err.Error() }
 func (e *UnusableError) Unwrap() error { return e.err }
 
-// Unusablef returns an UnusableError. The code that applies a setting calls it for what Validate can't know.
+// Unusablef returns an UnusableError. Code that applies a setting uses it for problems that Validate cannot detect,
+// such as an unreadable file.
 func Unusablef(format string, args ...any) error {
 	return &UnusableError{fmt.Errorf(format, args...)}
 }

@@ -17,7 +17,7 @@ var unused = map[string]string{
 	"OTEL_LOGS_ENABLED": "false",
 }
 
-// warnOfUnused reports all such variables in a single warning.
+// warnOfUnused gives a single warning that lists the variables in the map unused that are set to a different value.
 func (c *Config) warnOfUnused(env environment) {
 	var set []string
 	for _, name := range slices.Sorted(maps.Keys(unused)) {

@@ -78,7 +78,7 @@ func (v *validator) cluster(c *Config) {
 		v.check(expect <= 1, "cluster.bootstrap_expect", "a node with storage.type memory is alone, is %d", expect)
 	}
 	if c.Storage.Type == StorageRaft {
-		for _, key := range c.Cluster.Missing() {
+		for _, key := range c.Cluster.MissingSecuritySettings() {
 			v.check(false, key, "must be given when cluster.security is %s", c.Cluster.Security)
 		}
 	}
@@ -88,7 +88,7 @@ func (v *validator) cluster(c *Config) {
 // auth refuses to enforce access control on the API while the node-to-node ports are unprotected.
 // security is the value of cluster.security.
 func (v *validator) auth(c *Config, security string) {
-	v.check(c.Auth.Mode != AuthEnforce || c.Storage.Type != StorageRaft || Guarded(security, c.Cluster.ClusterAddr, c.Cluster.GossipAddr), "auth.mode",
+	v.check(c.Auth.Mode != AuthEnforce || c.Storage.Type != StorageRaft || NodePortsProtected(security, c.Cluster.ClusterAddr, c.Cluster.GossipAddr), "auth.mode",
 		"enforce protects nothing while outsiders can reach the ports of the nodes and write there under any identity: "+
 			"keep cluster.cluster_addr (%s) and cluster.gossip_addr (%s) on loopback, or encrypt them", c.Cluster.ClusterAddr, c.Cluster.GossipAddr)
 }
@@ -163,7 +163,8 @@ func (v *validator) crmAuthentication(key string, cluster CRMCluster, secrets bo
 	v.check(cluster.TLS.ClientKeyPath == "" || certificate, key+".tls", "client_cert_path and client_key_path belong together, one of them is missing")
 }
 
-// audit keeps the audit log out of the data directory, which gets moved, copied and emptied.
+// audit refuses an audit directory inside the data directory, because operators move, copy and empty the data
+// directory.
 func (v *validator) audit(c *Config) {
 	if c.Audit.Dir == "" || c.Storage.Type != StorageRaft {
 		return
@@ -177,12 +178,12 @@ func (v *validator) audit(c *Config) {
 	v.check(err != nil || !filepath.IsLocal(below), "audit.dir", "must not be in cluster.data_dir (%s), is %s", c.Cluster.DataDir, c.Audit.Dir)
 }
 
-// leastBackupInterval is the shortest time between two backups.
-const leastBackupInterval = time.Minute
+// minBackupInterval is the shortest time between two backups.
+const minBackupInterval = time.Minute
 
 func (v *validator) backup(b Backup) {
 	interval := b.Interval.Duration()
-	v.check(interval == 0 || interval >= leastBackupInterval, "backup.interval", "must be 0 or at least %v, is %v", leastBackupInterval, interval)
+	v.check(interval == 0 || interval >= minBackupInterval, "backup.interval", "must be 0 or at least %v, is %v", minBackupInterval, interval)
 	somewhere := b.Directory != "" || b.S3.Endpoint != ""
 	v.check(somewhere || interval == 0, "backup.directory", "must be given, or backup.s3, when backup.interval is")
 	v.check(somewhere || !b.RestoreIfEmpty, "backup.directory", "must be given, or backup.s3, when backup.restore_if_empty is")

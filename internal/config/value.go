@@ -33,7 +33,7 @@ func parse(v reflect.Value, text, unit string) error {
 	case v.Kind() == reflect.String:
 		v.SetString(text)
 	case v.Kind() == reflect.Bool:
-		value, err := parseTruth(text)
+		value, err := parseBool(text)
 		if err != nil {
 			return err
 		}
@@ -50,8 +50,8 @@ func parse(v reflect.Value, text, unit string) error {
 	return nil
 }
 
-// setNumber refuses values that do not fit the type. A float64 holds whole numbers exactly up to 9
-// petabytes; above that, only the leading digits are kept.
+// setNumber stores a number in v, and refuses a value that does not fit v's type. A float64 holds whole numbers exactly
+// up to 2^53 (about 9 petabytes, as a size); above that, only the leading digits are kept.
 func setNumber(v reflect.Value, value float64) error {
 	switch whole := value == math.Trunc(value) && math.Abs(value) < 1<<63; {
 	case v.CanFloat():
@@ -88,8 +88,8 @@ func parseNumber(text, unit string) (float64, error) {
 	return 0, fmt.Errorf("%q is not a valid number", text)
 }
 
-// parseTruth parses a boolean, in any spelling that existing files and environments use.
-func parseTruth(text string) (bool, error) {
+// parseBool parses a boolean, in any spelling that existing files and environments use.
+func parseBool(text string) (bool, error) {
 	switch strings.ToLower(text) {
 	case "1", "t", "true", "y", "yes", "on":
 		return true, nil
@@ -161,7 +161,7 @@ var (
 // quotes that `docker run --env-file` and other tools leave in place. To keep any of these, wrap
 // the value in another pair of quotes.
 func unquote(text string) (string, error) {
-	text = strings.TrimFunc(text, isAround)
+	text = strings.TrimFunc(text, isSpaceOrInvisible)
 	if text == "" {
 		return "", nil
 	}
@@ -181,7 +181,7 @@ func unquote(text string) (string, error) {
 
 func isQuote(c byte) bool { return c == '"' || c == '\'' }
 
-// isAround reports whether r is a Unicode space or an invisible mark.
-func isAround(r rune) bool {
+// isSpaceOrInvisible reports whether r is a Unicode space or an invisible mark.
+func isSpaceOrInvisible(r rune) bool {
 	return strings.ContainsRune(" \t\r\n\v\f\u0085\u00a0\u200b\ufeff\x00", r)
 }

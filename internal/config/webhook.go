@@ -43,7 +43,7 @@ type Webhook struct {
 	Timeout time.Duration `yaml:"timeout" default:"10s" must:">=100ms <=2m"`
 }
 
-// FormatSlack is the Webhook.Format of a chat.
+// FormatSlack is the Webhook.Format for the incoming webhooks of Slack and Mattermost.
 const FormatSlack = "slack"
 
 // DefaultWebhook returns the default settings of a webhook.
@@ -57,7 +57,7 @@ func DefaultWebhook() Webhook {
 func (v *validator) webhooks(webhooks map[string]Webhook) {
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
 		webhook, key := webhooks[name], "webhooks."+name
-		v.wrap(key, checkCertified(name))
+		v.wrap(key, checkCertificateName(name))
 		for _, s := range settingsOf(reflect.ValueOf(&webhook).Elem(), key) {
 			v.wrap(s.key, s.check())
 		}

@@ -14,11 +14,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// instanceTimeout is the timeout for fetching an instance's keys, which the machine itself serves.
+// instanceTimeout is the timeout for fetching the credentials of an instance role from the machine's metadata service.
 const instanceTimeout = 10 * time.Second
 
-// newCredentials selects the source of the keys. The keys of a role are refreshed before they
-// expire.
+// newCredentials selects the source of the S3 credentials: an instance role, a web identity, or the configured keys.
+// The credentials of a role are refreshed before they expire.
 func newCredentials(cfg config.S3, transport *http.Transport) *credentials.Credentials {
 	keys := cfg.AccessKey != "" || cfg.AccessKeyFile != ""
 	switch {
@@ -51,7 +51,7 @@ func stsEndpoint(cfg config.S3) string {
 	return "https://sts." + cfg.Region + ".amazonaws.com"
 }
 
-// keyProvider hands out the configured keys, and notices when their files change.
+// keyProvider supplies the configured S3 keys. It rereads keys that come from files, so they can be rotated.
 type keyProvider struct{ cfg config.S3 }
 
 // Retrieve implements credentials.Provider.
@@ -109,7 +109,8 @@ func (p *keyProvider) RetrieveWithCredContext(*credentials.CredContext) (credent
 	return p.Retrieve()
 }
 
-// IsExpired implements credentials.Provider. Files are read for each request.
+// IsExpired implements credentials.Provider. It is always true if a key comes from a file, so that the file is read for
+// each request.
 func (p *keyProvider) IsExpired() bool {
 	return p.cfg.AccessKeyFile != "" || p.cfg.SecretKeyFile != "" || p.cfg.SessionTokenFile != ""
 }

@@ -9,12 +9,12 @@ import (
 type Destination interface {
 	// String returns a readable name, without credentials.
 	String() string
-	// Put stores under name the size bytes that write writes. It stores either all of them or
-	// nothing.
+	// Put stores a file under name. The callback write must produce exactly size bytes. Either the whole file is
+	// stored, or nothing is.
 	Put(ctx context.Context, name string, size int64, write func(w io.Writer) error) error
-	// Open reads a file.
+	// Open opens a stored file for reading.
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
-	// List returns all files that are named like backups, in any order.
+	// List returns the backups of the control plane, which are the files whose names ParseName accepts, in any order.
 	List(ctx context.Context) ([]File, error)
 	// ListAll returns all files regardless of their names, except those in subdirectories.
 	ListAll(ctx context.Context) ([]File, error)
@@ -25,7 +25,7 @@ type Destination interface {
 	Folders(ctx context.Context) ([]string, error)
 	// Remove removes a file.
 	Remove(ctx context.Context, name string) error
-	// Folder returns a subdirectory. It shares the connections, and needs no Close.
+	// Folder returns a Destination for a subdirectory. The result shares its parent's connections, and needs no Close.
 	Folder(name string) Destination
 	// Close closes the connections.
 	Close()

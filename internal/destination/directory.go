@@ -22,10 +22,11 @@ const PartialSuffix = ".partial"
 // stalePartial is the age at which a partial file left by a crash is removed.
 const stalePartial = 24 * time.Hour
 
-// ChangesFolder is the only folder of a directory that the node's group may read, as far as the umask allows.
+// ChangesFolder is the folder for the object changes that are collected from sites. In a directory destination, it is
+// the only folder that the node's Unix group may read, as far as the umask allows.
 const ChangesFolder = "changes"
 
-// directory is root, or a folder in it.
+// directory is a Destination in the local file system. path is either root or a folder below root.
 type directory struct{ root, path string }
 
 // NewDirectory stores backups in a directory, which is created when the first backup is written.
@@ -47,8 +48,8 @@ func (d *directory) mode() fs.FileMode {
 	return 0o700
 }
 
-// partialName returns the name of a file while it is being written. Each writer gets its own,
-// because two nodes may back up the same moment.
+// partialName returns the name of a file while it is being written. The name has a random part, because two nodes may
+// write a backup with the same name at the same time.
 func partialName(path string) string { return path + "." + rand.Text()[:8] + PartialSuffix }
 
 // Put writes a temporary file, syncs it and renames it.
@@ -87,7 +88,7 @@ func (d *directory) Open(_ context.Context, name string) (io.ReadCloser, error) 
 	return file, nil
 }
 
-// List also removes old partial files that a crash left behind.
+// List implements Destination. It also removes old partial files that a crash left behind.
 func (d *directory) List(context.Context) ([]File, error) {
 	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -120,7 +121,7 @@ func (d *directory) List(context.Context) ([]File, error) {
 	return files, nil
 }
 
-// ListAll follows links.
+// ListAll implements Destination. It follows symbolic links.
 func (d *directory) ListAll(context.Context) ([]File, error) {
 	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, os.ErrNotExist) {

@@ -17,35 +17,36 @@ type File struct {
 	ClusterID string
 	CreatedAt time.Time
 	Index     uint64
-	Mark      Mark
+	Trigger   Trigger
 }
 
-// Mark ends the name of a backup that nobody has asked for. Retention counts the backups of each mark
-// separately, so that frequent ones never push out a month of nightly ones.
-type Mark string
+// Trigger says what caused a backup. Its value is a suffix of the file name. Retention counts the backups of each
+// trigger separately, so that frequent automatic backups never push out a month of nightly ones.
+type Trigger string
 
-// The marks. MarkHourly is for the default schedule, and MarkRevocation for a backup that follows a revocation.
+// The triggers. TriggerHourly is for the default schedule, and TriggerRevocation is for a backup that follows a
+// revocation of access.
 const (
-	// Unmarked backups are those of a written schedule, and those on request.
-	Unmarked       Mark = ""
-	MarkHourly     Mark = "-hourly"
-	MarkRevocation Mark = "-revocation"
+	// TriggerExplicit is for backups that a user asked for, either directly or with a configured schedule.
+	TriggerExplicit   Trigger = ""
+	TriggerHourly     Trigger = "-hourly"
+	TriggerRevocation Trigger = "-revocation"
 )
 
 const (
-	// NameTime is the layout of the time in a name.
-	NameTime = "20060102T150405Z"
+	// NameTimeLayout is the layout of the timestamp in a backup's file name.
+	NameTimeLayout = "20060102T150405Z"
 	// fileSuffix is the suffix of backup file names.
 	fileSuffix = ".backup"
-	// ExportSuffix ends the name of a backup of objects, which begins with a time and a dash.
+	// ExportSuffix is the file name suffix of a backup of objects. Such a name begins with a timestamp and a dash.
 	ExportSuffix = ".jsonl.gz"
 )
 
 var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})(-hourly|-revocation)?\.backup$`)
 
 // FileName returns the file name for a backup of a control plane.
-func FileName(clusterID string, h backup.Header, kind Mark) string {
-	return fmt.Sprintf("oprc-%s-%s-%d%s.backup", clusterID, h.CreatedAt.UTC().Format(NameTime), h.Index, kind)
+func FileName(clusterID string, h backup.Header, kind Trigger) string {
+	return fmt.Sprintf("oprc-%s-%s-%d%s.backup", clusterID, h.CreatedAt.UTC().Format(NameTimeLayout), h.Index, kind)
 }
 
 // ParseName parses a file name. ok is false if it is not the name of a backup.
@@ -54,7 +55,7 @@ func ParseName(name string, size int64) (f File, ok bool) {
 	if m == nil {
 		return f, false
 	}
-	at, err := time.Parse(NameTime, m[2])
+	at, err := time.Parse(NameTimeLayout, m[2])
 	if err != nil {
 		return f, false
 	}
@@ -62,7 +63,7 @@ func ParseName(name string, size int64) (f File, ok bool) {
 	if err != nil {
 		return f, false
 	}
-	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index, Mark: Mark(m[4])}, true
+	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index, Trigger: Trigger(m[4])}, true
 }
 
 // anyFile returns a File for any name, even one that cannot be parsed.

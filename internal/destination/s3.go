@@ -24,7 +24,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// s3Timeout is how long a server may be silent.
+// s3Timeout is how long the client waits for an S3 server that does not respond.
 const s3Timeout = 30 * time.Second
 
 type bucket struct {
@@ -40,11 +40,11 @@ type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // NewS3 stores backups in a bucket, which must exist. It does no I/O except reading files.
 func NewS3(cfg config.S3) (Destination, error) {
-	return NewS3Through(cfg, (&net.Dialer{Timeout: s3Timeout}).DialContext)
+	return NewS3WithDialer(cfg, (&net.Dialer{Timeout: s3Timeout}).DialContext)
 }
 
-// NewS3Through is NewS3 with another way to connect, so that a test can name any host and never leave the machine.
-func NewS3Through(cfg config.S3, dial Dialer) (Destination, error) {
+// NewS3WithDialer is like NewS3, but connects with dial. A test can then use any host name without leaving the machine.
+func NewS3WithDialer(cfg config.S3, dial Dialer) (Destination, error) {
 	endpoint, err := url.Parse(cfg.Endpoint)
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("the endpoint must be http://HOST[:PORT] or https://HOST[:PORT]")
@@ -85,7 +85,7 @@ func NewS3Through(cfg config.S3, dial Dialer) (Destination, error) {
 	return b, nil
 }
 
-// lookup returns where the bucket name goes in URLs.
+// lookup returns the addressing style, which decides whether the bucket name goes in the path or in the host of a URL.
 func lookup(cfg config.S3) minio.BucketLookupType {
 	switch {
 	case cfg.PathStyle || cfg.AddressStyle == "path":
@@ -113,7 +113,7 @@ func newTransport(cfg config.S3TLS, dial Dialer) (*http.Transport, error) {
 		DialContext: dial, TLSClientConfig: tlsConfig,
 		TLSHandshakeTimeout: s3Timeout, ResponseHeaderTimeout: 2 * s3Timeout, IdleConnTimeout: s3Timeout,
 		MaxIdleConnsPerHost: 4, ForceAttemptHTTP2: true,
-		// Responses must arrive exactly as stored.
+		// Transparent decompression is off, because a download must return exactly the stored bytes.
 		DisableCompression: true,
 	}, nil
 }
@@ -140,7 +140,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	go func() { // ends with the pipe
 		err := write(w)
 		written <- err
-		// Without an error this is the end of the file.
+		// If err is nil, the reader gets io.EOF.
 		_ = w.CloseWithError(err)
 	}()
 	_, err := b.client.PutObject(ctx, b.cfg.Bucket, b.key(name), r, size, b.options)
@@ -164,15 +164,15 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	return nil
 }
 
-// abortStale aborts old uploads that killed nodes left behind. Their parts are billed, but appear
-// in no object listing. Without the required permissions, they are left to a lifecycle rule.
+// abortStale aborts old multipart uploads that killed nodes left behind. Their parts are billed, but appear in no
+// object listing. If the credentials don't allow the abort, the uploads are left to a lifecycle rule of the bucket.
 func (b *bucket) abortStale(ctx context.Context, prefix string) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
 	for upload := range b.client.ListIncompleteUploads(ctx, b.cfg.Bucket, prefix, true) {
 		file, ours := ParseName(path.Base(upload.Key), 0)
 		if stamp, _, _ := strings.Cut(path.Base(upload.Key), "-"); strings.HasSuffix(upload.Key, ExportSuffix) {
-			at, err := time.Parse(NameTime, stamp)
+			at, err := time.Parse(NameTimeLayout, stamp)
 			file, ours = File{Name: path.Base(upload.Key), CreatedAt: at}, err == nil
 		}
 		if ours && upload.Key == b.key(file.Name) && time.Since(file.CreatedAt) > stalePartial {
@@ -220,7 +220,7 @@ func (b *bucket) list(ctx context.Context, begin string, recursive bool) (files 
 	return files, nil
 }
 
-// each visits the names that start with begin. The name of a folder ends in a slash.
+// each calls visit for every object or folder whose name starts with begin. The name of a folder ends in a slash.
 func (b *bucket) each(ctx context.Context, begin string, recursive bool, visit func(name string, size int64)) error {
 	prefix := b.cfg.Prefix
 	if prefix != "" {

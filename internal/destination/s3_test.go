@@ -28,7 +28,7 @@ const partBytes = 16 << 20
 // inS3 returns a destination in the bucket of a test server.
 func inS3(t testing.TB, s *tests3.Server) Destination {
 	t.Helper()
-	d, err := NewS3Through(s.Config, s.Connect)
+	d, err := NewS3WithDialer(s.Config, s.DialContext)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,11 +162,11 @@ func TestKeysOfRoles(t *testing.T) {
 			server := tests3.Start(t)
 			server.Config.AccessKey, server.Config.SecretKeyFile, server.Config.RoleEndpoint = "", "", roles.URL
 			tt.change(&server.Config)
-			d, err := NewS3Through(server.Config, func(ctx context.Context, network, address string) (net.Conn, error) {
+			d, err := NewS3WithDialer(server.Config, func(ctx context.Context, network, address string) (net.Conn, error) {
 				if address == strings.TrimPrefix(roles.URL, "http://") {
 					return new(net.Dialer).DialContext(ctx, network, address)
 				}
-				return server.Connect(ctx, network, address)
+				return server.DialContext(ctx, network, address)
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -184,7 +184,7 @@ func TestKeysOfRoles(t *testing.T) {
 func TestStaleUploadsAreAborted(t *testing.T) {
 	t.Parallel()
 	b := inS3(t, tests3.Start(t)).(*bucket)
-	young := FileName("c", backup.Header{CreatedAt: time.Now(), Index: 8}, Unmarked)
+	young := FileName("c", backup.Header{CreatedAt: time.Now(), Index: 8}, TriggerExplicit)
 	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar", "objects/20200101T000000Z-00000000" + ExportSuffix} {
 		if _, err := (minio.Core{Client: b.client}).NewMultipartUpload(t.Context(), b.cfg.Bucket, b.key(name), minio.PutObjectOptions{}); err != nil {
 			t.Fatal(err)
@@ -205,7 +205,7 @@ func TestAFileInGlacierIsKnownAsSuch(t *testing.T) {
 	t.Parallel()
 	server := tests3.Start(t)
 	for code, want := range map[string]bool{"InvalidObjectState": true, "AccessDenied": false} {
-		server.Answer(func(w http.ResponseWriter, _ *http.Request) bool {
+		server.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 			http.Error(w, "<Error><Code>"+code+"</Code></Error>", http.StatusForbidden)
 			return true
 		})

@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// found is the control plane's version of a document that the resource describes.
-type found struct {
+// documentState is the result of comparing a document that a resource describes with the control plane's version of it.
+type documentState struct {
 	kind, name string
 	exists     bool
 	generation int64
@@ -29,21 +29,21 @@ type found struct {
 	// in one or more lines.
 	edited bool
 	how    string
-	// returned is true if the deployment was rolled back, and is left that way.
-	returned bool
-	ready    finding
+	// rolledBack is true if the deployment was rolled back, and the controller leaves the rollback in place.
+	rolledBack bool
+	ready      finding
 	// deployment is set if the document is a deployment.
 	deployment *model.Deployment
 }
 
-func (f *found) id() string { return f.kind + "/" + f.name }
+func (f *documentState) id() string { return f.kind + "/" + f.name }
 
 // isAsDescribed reports whether the document is a deployment that a write of the resource's version would leave unchanged.
-func (f *found) isAsDescribed() bool {
+func (f *documentState) isAsDescribed() bool {
 	return f.deployment != nil && !f.write && (f.deployment.Rollout == nil || f.deployment.Rollout.ReturnTo == 0 && f.deployment.Rollout.LoseObjects == "")
 }
 
-// memo reads each document once.
+// memo caches reads from the control plane, so that one comparison reads each document only once.
 type memo struct {
 	api         *client.Client
 	packages    map[string]answer[model.Package]
@@ -84,28 +84,28 @@ func (m *memo) GetCluster(ctx context.Context, name string) (model.Cluster, erro
 	return ask(m.clusters, name, func() (model.Cluster, error) { return m.api.GetCluster(ctx, name) })
 }
 
-// compare compares the documents in set with the control plane's versions, and copies into them the
-// switches that users have set there.
-func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, error) {
+// compare compares the documents in set with the control plane's versions. It first copies into set the pauses, cordons
+// and drains that users have set in the control plane.
+func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentState, error) {
 	stored := newMemo(r.api)
-	if err := r.keepSwitches(ctx, stored, set); err != nil {
+	if err := r.keepManualState(ctx, stored, set); err != nil {
 		return nil, err
 	}
-	all := []found{} // non-nil even if empty, because nil means unknown
+	all := []documentState{} // non-nil even if empty, because nil means unknown
 	for i := range set.Clusters {
 		wanted := &set.Clusters[i]
 		present, err := stored.GetCluster(ctx, wanted.Name)
-		f, err := judge(r, "cluster", wanted.Name, *wanted, present, present.Meta, 0, manifest.EncodeCluster, err)
+		f, err := compareDocument(r, "cluster", wanted.Name, *wanted, present, present.Meta, 0, manifest.EncodeCluster, err)
 		if err != nil {
 			return nil, err
 		}
-		f.ready = howIsCluster(&present)
+		f.ready = clusterReadiness(&present)
 		all = append(all, f)
 	}
 	for i := range set.Packages {
 		wanted := &set.Packages[i]
 		present, err := stored.GetPackage(ctx, wanted.Name)
-		f, err := judge(r, "package", wanted.Name, *wanted, present, present.Meta, 0, model.EncodePackage, err)
+		f, err := compareDocument(r, "package", wanted.Name, *wanted, present, present.Meta, 0, model.EncodePackage, err)
 		if err != nil {
 			return nil, err
 		}
@@ -115,7 +115,8 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 	for i := range set.Deployments {
 		wanted := &set.Deployments[i]
 		present, err := stored.GetDeployment(ctx, wanted.Key)
-		// Fields set by a rollback or a permission do not count as a different desired state.
+		// The fields that a rollback or a permission to lose objects has set do not count as a difference from the
+		// resource.
 		alike, returned := *wanted, uint64(0)
 		if present.Rollout != nil && (wanted.Rollout == nil || wanted.Rollout.ReturnTo == 0) {
 			returned = present.Rollout.ReturnTo
@@ -124,10 +125,10 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 		if present.Rollout != nil && (wanted.Rollout == nil || wanted.Rollout.LoseObjects == "") {
 			alike.AllowLoss(present.Rollout.LoseObjects)
 		}
-		f, err := judge(r, "deployment", wanted.Key, alike, present, present.Meta, returned, model.EncodeDeployment, err)
-		if err == nil && f.write && returned != 0 && !staysMember(&present, wanted) { // see judgeGroups
-			f.returned, err = r.keepsRollback(ctx, &present, set.WithGroup(*wanted), set.Packages)
-			f.write = !f.returned
+		f, err := compareDocument(r, "deployment", wanted.Key, alike, present, present.Meta, returned, model.EncodeDeployment, err)
+		if err == nil && f.write && returned != 0 && !staysMember(&present, wanted) { // see resolveGroupRollbacks
+			f.rolledBack, err = r.keepsRollback(ctx, &present, set.SameGroupAs(*wanted), set.Packages)
+			f.write = !f.rolledBack
 		}
 		if err != nil {
 			return nil, err
@@ -135,14 +136,15 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 		if f.exists && present.DeletionRequestedAt != nil && !f.write {
 			f.write, f.edited, f.how = true, true, "somebody deleted it"
 		}
-		f.deployment, f.ready = &present, howIsDeployment(&present)
+		f.deployment, f.ready = &present, deploymentReadiness(&present)
 		all = append(all, f)
 	}
 	return all, nil
 }
 
-// keepsRollback reports whether a changed resource still has the content that a rollback took back, as after a
-// commit to another class of the package. wanted has the deployment, and the other members of a group that it joins.
+// keepsRollback reports whether a rollback must stay although the resource has changed. That is so if the resource
+// still has the content that was rolled back, as after a commit that changed only another class of the package. wanted
+// holds the deployment, and the other members of a group that it joins.
 func (r *resource) keepsRollback(ctx context.Context, present *model.Deployment, wanted []model.Deployment, packages []model.Package) (bool, error) {
 	if present.ObservedGeneration < present.Generation {
 		return true, nil // the rollback may have no revision yet; the next status brings another comparison
@@ -150,10 +152,11 @@ func (r *resource) keepsRollback(ctx context.Context, present *model.Deployment,
 	return r.undoes(ctx, wanted, packages)
 }
 
-// judge decides what to do with a document. missing is the error from reading it.
-func judge[T any](r *resource, kind, name string, wanted, present T, meta model.Meta, returned uint64, encode func(T) ([]byte, error), missing error) (found, error) {
+// compareDocument compares the wanted and the present version of a document, and decides whether to write it. returned
+// is the revision that a rollback has restored, or 0. missing is the error from reading the document.
+func compareDocument[T any](r *resource, kind, name string, wanted, present T, meta model.Meta, returned uint64, encode func(T) ([]byte, error), missing error) (documentState, error) {
 	generation := int64(meta.Generation)
-	f := found{kind: kind, name: name, exists: missing == nil, generation: generation}
+	f := documentState{kind: kind, name: name, exists: missing == nil, generation: generation}
 	if meta.CreatedAt != nil {
 		f.created = meta.CreatedAt.UTC().Format(time.RFC3339Nano)
 	}
@@ -161,11 +164,11 @@ func judge[T any](r *resource, kind, name string, wanted, present T, meta model.
 		return f, model.Errorf(model.CodeForbidden, "%s is taken by another project", f.id())
 	}
 	last := r.written(kind, name)
-	// The resource has changed since, or has never written the document.
-	changed := last == nil || last.From != r.object.GetGeneration()
+	// changed is true if the resource has changed since it last wrote the document, or has never written it.
+	changed := last == nil || last.SourceGeneration != r.object.GetGeneration()
 	if missing != nil {
 		f.write, f.edited, f.how = true, !changed, "somebody deleted it"
-		if !client.NotFound(missing) {
+		if !client.IsNotFound(missing) {
 			return f, fmt.Errorf("read %s: %w", f.id(), missing)
 		}
 		return f, nil
@@ -183,7 +186,7 @@ func judge[T any](r *resource, kind, name string, wanted, present T, meta model.
 	case changed:
 		f.write = true
 	case returned != 0:
-		f.returned = true
+		f.rolledBack = true
 	case generation == last.Generation && (last.Created == "" || last.Created == f.created): // the same content as was written, in a different form
 	default:
 		f.write, f.edited = true, true
@@ -194,8 +197,8 @@ func judge[T any](r *resource, kind, name string, wanted, present T, meta model.
 
 // difference describes another client's change, line by line.
 func difference[T any](wanted, present T, encode func(T) ([]byte, error)) string {
-	before, err := manifest.Text(wanted, encode)
-	after, unwritten := manifest.Text(present, encode)
+	before, err := manifest.YAMLText(wanted, encode)
+	after, unwritten := manifest.YAMLText(present, encode)
 	if err != nil || unwritten != nil {
 		return "somebody changed it"
 	}
@@ -208,10 +211,11 @@ func difference[T any](wanted, present T, encode func(T) ([]byte, error)) string
 	return strings.Join(lines, "\n")
 }
 
-// keepSwitches preserves a pause, a cordon and a drain, unless the resource sets them explicitly.
-func (r *resource) keepSwitches(ctx context.Context, stored manifest.Stored, set *manifest.Set) error {
+// keepManualState copies a pause, a cordon and a drain from the control plane into set, unless the resource sets them
+// explicitly.
+func (r *resource) keepManualState(ctx context.Context, stored manifest.Stored, set *manifest.Set) error {
 	said := manifest.Set{Clusters: slices.Clone(set.Clusters), Deployments: slices.Clone(set.Deployments)}
-	if _, err := set.KeepSwitches(ctx, stored, func(model.Deployment, model.Deployment) error { return nil }); err != nil {
+	if _, err := set.KeepManualState(ctx, stored, func(model.Deployment, model.Deployment) error { return nil }); err != nil {
 		return err
 	}
 	for i := range set.Clusters {

@@ -19,12 +19,12 @@ const (
 	reasonSynced      = "Synced"
 	reasonRunning     = "Running"
 	reasonProgressing = "Progressing"
-	// reasonInvalid: the resource breaks a rule. reasonRefused: the control plane does not accept
-	// it in its current state.
+	// reasonInvalid means that the resource's spec is invalid. reasonRefused means that the control plane does not
+	// accept the spec in its current state.
 	reasonInvalid, reasonRefused = "Invalid", "Refused"
-	// reasonUnavailable: the control plane does not answer.
+	// reasonUnavailable means that the control plane does not respond.
 	reasonUnavailable = "Unavailable"
-	// reasonOwned: an older resource describes the same document.
+	// reasonOwned means that an older resource describes the same document.
 	reasonOwned      = "OwnedByAnother"
 	reasonRolledBack = "RolledBack"
 	reasonDeleting   = "Deleting"
@@ -39,12 +39,13 @@ type finding struct {
 func isTrue(reason, message string) finding  { return finding{metav1.ConditionTrue, reason, message} }
 func isFalse(reason, message string) finding { return finding{metav1.ConditionFalse, reason, message} }
 
-// patience is how long a resource may be refused before it needs attention. Something that it
-// depends on may be applied a moment later.
-const patience = 30 * time.Second
+// stallAfterRefusal is how long the control plane may refuse a resource before the resource is reported as Stalled. The
+// delay is there because something that it depends on may be applied a moment later.
+const stallAfterRefusal = 30 * time.Second
 
-// tell writes the conditions. ready is used only if the resource is synced.
-func (r *resource) tell(ctx context.Context, next Status, synced, ready finding, stalled bool) error {
+// writeConditions sets the conditions Ready, Synced and Stalled in next, and saves that status. ready is used only if
+// the resource is synced.
+func (r *resource) writeConditions(ctx context.Context, next Status, synced, ready finding, stalled bool) error {
 	next.Conditions = append([]metav1.Condition(nil), r.status.Conditions...)
 	why := ready
 	if synced.status != metav1.ConditionTrue {
@@ -58,7 +59,7 @@ func (r *resource) tell(ctx context.Context, next Status, synced, ready finding,
 		// The state is unknown, so keep the last observation.
 		next.ObservedGeneration = r.status.ObservedGeneration
 		ready = synced
-		if last := meta.FindStatusCondition(next.Conditions, Ready); last != nil {
+		if last := meta.FindStatusCondition(next.Conditions, ConditionReady); last != nil {
 			ready = finding{last.Status, last.Reason, last.Message}
 		}
 	}
@@ -69,7 +70,7 @@ func (r *resource) tell(ctx context.Context, next Status, synced, ready finding,
 	for _, c := range []struct {
 		kind string
 		finding
-	}{{Ready, ready}, {Synced, synced}, {Stalled, stall}} {
+	}{{ConditionReady, ready}, {ConditionSynced, synced}, {ConditionStalled, stall}} {
 		meta.SetStatusCondition(&next.Conditions, metav1.Condition{
 			Type: c.kind, Status: c.status, Reason: c.reason, Message: cut(c.message), ObservedGeneration: r.object.GetGeneration(),
 			// Kubernetes keeps whole seconds.
@@ -88,10 +89,10 @@ func cut(message string) string {
 	return message
 }
 
-// refusedLong reports whether the resource has been refused for longer than patience.
+// refusedLong reports whether the resource has been refused for longer than stallAfterRefusal.
 func (r *resource) refusedLong() bool {
-	last := meta.FindStatusCondition(r.status.Conditions, Synced)
-	return last != nil && last.Status == metav1.ConditionFalse && last.Reason == reasonRefused && time.Since(last.LastTransitionTime.Time) >= patience
+	last := meta.FindStatusCondition(r.status.Conditions, ConditionSynced)
+	return last != nil && last.Status == metav1.ConditionFalse && last.Reason == reasonRefused && time.Since(last.LastTransitionTime.Time) >= stallAfterRefusal
 }
 
 // fail reports an error from the control plane in the resource's status. The resource is retried.
@@ -101,20 +102,20 @@ func (r *resource) fail(ctx context.Context, next Status, err error) (time.Durat
 	}
 	switch model.CodeOf(err) {
 	case model.CodeInvalid, model.CodeNotFound, model.CodeConflict, model.CodeFailedPrecondition, model.CodeTooLarge, model.CodeForbidden, model.CodeUnauthenticated:
-		r.c.note(r.item, true)
-		return tryAgain, r.tell(ctx, next, isFalse(reasonRefused, problemsOf(err)), finding{}, r.refusedLong())
+		r.c.setRefused(r.item, true)
+		return tryAgain, r.writeConditions(ctx, next, isFalse(reasonRefused, problemsOf(err)), finding{}, r.refusedLong())
 	}
 	message := err.Error()
 	if away, ok := errors.AsType[*client.UnreachableError](err); ok {
-		// Omit the cause, which has different ports each time: every new text is a change that all
+		// Omit the cause, because it names different ports each time. Every new text would be a status change that all
 		// watchers see.
 		message = "cannot reach " + strings.Join(away.Servers, ", ")
 	}
-	return tryAgain, r.tell(ctx, next, finding{metav1.ConditionUnknown, reasonUnavailable, message}, finding{}, false)
+	return tryAgain, r.writeConditions(ctx, next, finding{metav1.ConditionUnknown, reasonUnavailable, message}, finding{}, false)
 }
 
-// howIsDeployment reports whether a deployment runs as it should.
-func howIsDeployment(d *model.Deployment) finding {
+// deploymentReadiness returns the Ready condition for a deployment, which is true if the deployment runs as it should.
+func deploymentReadiness(d *model.Deployment) finding {
 	name := "deployment/" + d.Key + ": "
 	if d.DeletionRequestedAt != nil {
 		return isFalse(reasonDeleting, name+"is being deleted")
@@ -140,8 +141,8 @@ func howIsDeployment(d *model.Deployment) finding {
 	return isTrue(reasonRunning, "")
 }
 
-// howIsCluster reports whether a cluster is usable.
-func howIsCluster(c *model.Cluster) finding {
+// clusterReadiness returns the Ready condition for a cluster, which is true if the cluster is healthy.
+func clusterReadiness(c *model.Cluster) finding {
 	switch {
 	case c.Health == nil || c.Health.Status == "" || c.Health.Status == model.ClusterUnknown:
 		return isFalse(reasonProgressing, "the cluster has not been probed yet")

@@ -27,22 +27,23 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Config sets which resources are synced, and to where.
+// Config says which Kubernetes resources are synced, and to which control plane.
 type Config struct {
 	Kubernetes dynamic.Interface
 	// Namespaces maps each watched namespace to the project of its documents. "" means the default
 	// project, or the only one in which the token may write.
 	Namespaces map[string]string
-	// Client creates a control plane client for a project.
-	Client func(project string) (*client.Client, error)
-	Logger *slog.Logger
-	// Grace is how long a document is kept after its resource stops describing it, in case another
-	// resource takes it over. 0 means DefaultGrace.
-	Grace time.Duration
+	// NewClient creates a control plane client for a project.
+	NewClient func(project string) (*client.Client, error)
+	Logger    *slog.Logger
+	// GracePeriod is how long a document is kept after its resource stops describing it, in case another resource takes
+	// it over. 0 means DefaultGracePeriod.
+	GracePeriod time.Duration
 }
 
-// DefaultGrace is longer than an apply of many resources, or one step of Argo CD.
-const DefaultGrace = 30 * time.Second
+// DefaultGracePeriod is the default of Config.GracePeriod. It is longer than an apply of many resources, or one sync
+// step of Argo CD.
+const DefaultGracePeriod = 30 * time.Second
 
 const (
 	// workers is the number of resources that are reconciled concurrently. Workers mostly wait for
@@ -50,16 +51,16 @@ const (
 	workers = 4
 	// callTimeout is the timeout for one request to Kubernetes.
 	callTimeout = 15 * time.Second
-	// Failures are retried with a backoff that grows from soonest to latest.
-	soonest, latest = 200 * time.Millisecond, 10 * time.Second
+	// Failures are retried with a backoff that grows from minRetryDelay to maxRetryDelay.
+	minRetryDelay, maxRetryDelay = 200 * time.Millisecond, 10 * time.Second
 	// linger is how long work may continue after the program is told to stop. It is less than a
 	// pod's grace period.
 	linger = 5 * time.Second
-	// lookAgain is the interval at which everything is reconciled even if nothing changed.
-	lookAgain = 5 * time.Minute
+	// resyncInterval is the interval at which everything is reconciled even if nothing changed.
+	resyncInterval = 5 * time.Minute
 )
 
-// byDocument is the index of resources by the documents that they describe or have written.
+// byDocument names the informers' index that finds resources by the documents that they describe or have written.
 const byDocument = "document"
 
 // item is a resource to reconcile.
@@ -73,7 +74,8 @@ type controller struct {
 
 	// mu is held only briefly.
 	mu sync.Mutex
-	// refused holds the resources that may be accepted once something else changes.
+	// refused holds the resources that are waiting for another document to change, usually because the control plane
+	// has refused them.
 	refused map[item]bool
 	// dropped records when a resource stopped describing a document that it has written.
 	dropped map[string]time.Time
@@ -81,16 +83,16 @@ type controller struct {
 
 // Run keeps the control plane's documents in sync with the resources until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	cfg.Grace = cmp.Or(cfg.Grace, DefaultGrace)
+	cfg.GracePeriod = cmp.Or(cfg.GracePeriod, DefaultGracePeriod)
 	c := &controller{
 		Config: cfg, clients: map[string]*client.Client{}, refused: map[item]bool{}, dropped: map[string]time.Time{},
-		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[item](soonest, latest)),
+		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[item](minRetryDelay, maxRetryDelay)),
 	}
 	for _, project := range cfg.Namespaces {
 		if c.clients[project] != nil {
 			continue
 		}
-		api, err := cfg.Client(project)
+		api, err := cfg.NewClient(project)
 		if err != nil {
 			return err
 		}
@@ -120,7 +122,7 @@ func Run(ctx context.Context, cfg Config) error {
 	return group.Wait()
 }
 
-// store watches the resources of a kind in a namespace.
+// store creates the informer for the resources of a kind in a namespace.
 func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, error) {
 	resources := c.Kubernetes.Resource(resourceOf(kind)).Namespace(namespace)
 	// told is true once the failure to read these resources has been logged.
@@ -129,7 +131,8 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 			return resources.List(ctx, o)
 		},
-		// Only a successful watch shows recovery, because the library lists only when it has to.
+		// Recovery is logged after a successful watch, and not after a list, because client-go lists only when it has
+		// to.
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
 			changes, err := resources.Watch(ctx, o)
 			if err == nil && told.Swap(false) {
@@ -137,7 +140,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 			}
 			return changes, err
 		},
-	}, &unstructured.Unstructured{}, lookAgain, cache.Indexers{byDocument: func(object any) ([]string, error) {
+	}, &unstructured.Unstructured{}, resyncInterval, cache.Indexers{byDocument: func(object any) ([]string, error) {
 		o := object.(*unstructured.Unstructured)
 		return append(documentsOf(o), writtenBy(o)...), nil
 	}})
@@ -161,7 +164,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 			c.queue.Add(item{kind, namespace, o.GetName()})
 			// The owner of a document may have changed.
 			for _, id := range documentsOf(o) {
-				c.look(id)
+				c.enqueueFor(id)
 			}
 		}
 	}
@@ -169,9 +172,9 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		AddFunc: changed, DeleteFunc: changed, UpdateFunc: func(before, after any) {
 			if was, is := before.(*unstructured.Unstructured), after.(*unstructured.Unstructured); was == is || !onlyStatus(was, is) {
 				changed(after)
-				// Documents that it no longer describes may now belong to another resource.
+				// Documents that the resource no longer describes may now belong to another resource.
 				for _, id := range documentsOf(was) {
-					c.look(id)
+					c.enqueueFor(id)
 				}
 			}
 		},
@@ -185,14 +188,14 @@ func onlyStatus(was, is *unstructured.Unstructured) bool {
 		was.GetDeletionTimestamp().Equal(is.GetDeletionTimestamp()) && maps.Equal(was.GetAnnotations(), is.GetAnnotations()) && slices.Equal(was.GetFinalizers(), is.GetFinalizers())
 }
 
-// look queues the resources that describe a document or have written it.
-func (c *controller) look(id string) {
+// enqueueFor queues the resources that describe a document or have written it.
+func (c *controller) enqueueFor(id string) {
 	for _, o := range c.concerned(id) {
 		c.queue.Add(item{o.GetKind(), o.GetNamespace(), o.GetName()})
 	}
 }
 
-func (c *controller) lookAtAll() {
+func (c *controller) enqueueAll() {
 	for _, store := range c.stores {
 		for _, object := range store.GetStore().List() {
 			o := object.(*unstructured.Unstructured)
@@ -217,7 +220,7 @@ func (c *controller) work(ctx context.Context) {
 			return
 		}
 		dealing, end := finishing(ctx)
-		again, err := c.deal(dealing, next)
+		again, err := c.reconcile(dealing, next)
 		end()
 		switch {
 		case err != nil && ctx.Err() == nil:
@@ -235,9 +238,8 @@ func (c *controller) work(ctx context.Context) {
 	}
 }
 
-// finishing returns a context that outlives ctx briefly. A write made just as the program is told
-// to stop must still be recorded in the status, because the resource may have changed by the next
-// start.
+// finishing returns a context that is canceled a short time (linger) after ctx. A write made just as the program is
+// told to stop must still be recorded in the status, because the resource may have changed by the next start.
 func finishing(ctx context.Context) (longer context.Context, end func()) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
@@ -247,15 +249,15 @@ func finishing(ctx context.Context) (longer context.Context, end func()) {
 	return longer, func() { stop(); cancel() }
 }
 
-// tryAgain requests a retry with backoff.
+// tryAgain is the delay that reconcile returns to request a retry with backoff.
 const tryAgain = -1
 
-// deal reconciles the current version of a resource. Its first result is the time until the next
+// reconcile reconciles the current version of a resource. Its first result is the time until the next
 // reconcile; 0 means only when something changes.
-func (c *controller) deal(ctx context.Context, i item) (time.Duration, error) {
+func (c *controller) reconcile(ctx context.Context, i item) (time.Duration, error) {
 	r, err := c.read(ctx, i)
 	if apierrors.IsNotFound(err) {
-		c.note(i, false)
+		c.setRefused(i, false)
 		return 0, nil
 	}
 	if err != nil {
@@ -264,7 +266,7 @@ func (c *controller) deal(ctx context.Context, i item) (time.Duration, error) {
 	if r.object.GetDeletionTimestamp() != nil {
 		return r.remove(ctx)
 	}
-	return r.keep(ctx)
+	return r.sync(ctx)
 }
 
 // read reads a resource directly from Kubernetes, because the watch's copy may be stale.
@@ -278,8 +280,8 @@ func (c *controller) read(ctx context.Context, i item) (*resource, error) {
 	return c.resource(object)
 }
 
-// note records whether a resource is waiting for something else to change.
-func (c *controller) note(i item, refused bool) {
+// setRefused records whether a resource is waiting for another document to change.
+func (c *controller) setRefused(i item, refused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if refused {
@@ -289,7 +291,7 @@ func (c *controller) note(i item, refused bool) {
 	}
 }
 
-func (c *controller) lookAtRefused() {
+func (c *controller) enqueueRefused() {
 	c.mu.Lock()
 	waiting := slices.Collect(maps.Keys(c.refused))
 	c.mu.Unlock()

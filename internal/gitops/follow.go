@@ -31,17 +31,17 @@ func (c *controller) follow(ctx context.Context, api *client.Client) {
 	}
 }
 
-// followOnce first queues all resources, because changes may have been missed, and then those whose
-// documents change.
+// followOnce runs one watch of the control plane. It first queues all resources, because changes may have been missed,
+// and then each resource whose documents change.
 func (c *controller) followOnce(ctx context.Context, api *client.Client, begun func()) error {
-	list, err := api.ListRaw(ctx, client.Resource(client.Deployments), url.Values{}, 1)
+	list, err := api.ListRaw(ctx, client.APIPath(client.Deployments), url.Values{}, 1)
 	if err != nil {
 		return err
 	}
 	changes := api.Watch(ctx, list.Index, storage.KindPackage, storage.KindDeployment, storage.KindCluster, storage.KindClusterHealth)
 	defer changes.Close()
 	begun()
-	c.lookAtAll()
+	c.enqueueAll()
 	for {
 		change, err := changes.Next()
 		if err != nil {
@@ -51,10 +51,10 @@ func (c *controller) followOnce(ctx context.Context, api *client.Client, begun f
 		if kind == storage.KindClusterHealth {
 			kind = storage.KindCluster
 		}
-		c.look(string(kind) + "/" + change.Key)
+		c.enqueueFor(string(kind) + "/" + change.Key)
 		// A missing package may have appeared, or a conflicting document may be gone.
 		if change.Type == storage.EventDelete || change.Kind == storage.KindPackage || change.Kind == storage.KindCluster {
-			c.lookAtRefused()
+			c.enqueueRefused()
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The members of a group are written together, and their rollback ends for all of them or for none. Other resources may
-// describe some members, or the package.
+// This file handles rollbacks of deployment groups. The members of a group are written together, and their rollback
+// ends for all of them or for none. Some members, or their package, may be described by other resources.
 
 // staysMember reports whether a deployment is in a group, and its resource keeps it there.
 func staysMember(present, wanted *model.Deployment) bool {
@@ -19,20 +19,21 @@ func staysMember(present, wanted *model.Deployment) bool {
 }
 
 // documentOf returns the entry for a document, or nil.
-func documentOf(documents []found, kind, name string) *found {
-	at := slices.IndexFunc(documents, func(f found) bool { return f.kind == kind && f.name == name })
+func documentOf(documents []documentState, kind, name string) *documentState {
+	at := slices.IndexFunc(documents, func(f documentState) bool { return f.kind == kind && f.name == name })
 	if at < 0 {
 		return nil
 	}
 	return &documents[at]
 }
 
-func writesPackage(documents []found, name string) bool {
+func writesPackage(documents []documentState, name string) bool {
 	f := documentOf(documents, "package", name)
 	return f != nil && f.write
 }
 
-// packagesOf returns the names of the set's packages, and of those that its members of groups belong to.
+// packagesOf returns the names of the set's packages, and of the packages of those deployments in the set that belong
+// to a group.
 func packagesOf(set *manifest.Set) (names []string) {
 	for i := range set.Packages {
 		names = append(names, set.Packages[i].Name)
@@ -45,14 +46,15 @@ func packagesOf(set *manifest.Set) (names []string) {
 	return names
 }
 
-// judgeGroups decides about the rollbacks of the groups that the resource is about to change, and notes that in documents.
-// It returns the desired states of the pinned members that other resources describe, if their rollback ends.
-func (r *resource) judgeGroups(ctx context.Context, set *manifest.Set, documents []found) (lifted []model.Deployment, _ error) {
+// resolveGroupRollbacks decides, for each rolled-back group that the resource is about to change, whether the rollback
+// stays or ends, and records that in documents. For the rollbacks that end, it returns the desired states of the
+// members that other resources describe, because those must be written too.
+func (r *resource) resolveGroupRollbacks(ctx context.Context, set *manifest.Set, documents []documentState) (lifted []model.Deployment, _ error) {
 	for _, pkg := range packagesOf(set) {
 		changes := func(group string) bool {
-			return writesPackage(documents, pkg) || slices.ContainsFunc(set.Members(pkg), func(d model.Deployment) bool {
+			return writesPackage(documents, pkg) || slices.ContainsFunc(set.GroupMembers(pkg), func(d model.Deployment) bool {
 				f := documentOf(documents, "deployment", d.Key)
-				return (group == "" || group == d.Group()) && (f.write || !f.returned && isHeldByPins(f.deployment))
+				return (group == "" || group == d.Group()) && (f.write || !f.rolledBack && isHeldByPins(f.deployment))
 			})
 		}
 		if !changes("") {
@@ -66,7 +68,7 @@ func (r *resource) judgeGroups(ctx context.Context, set *manifest.Set, documents
 			if !changes(name) {
 				continue
 			}
-			others, err := r.judgeGroup(ctx, set, documents, pinned)
+			others, err := r.resolveGroupRollback(ctx, set, documents, pinned)
 			if err != nil {
 				return nil, err
 			}
@@ -76,12 +78,14 @@ func (r *resource) judgeGroups(ctx context.Context, set *manifest.Set, documents
 	return lifted, nil
 }
 
-// isHeldByPins reports whether a member may wait for the pins of others. A write can cross a rollback, and then lifts only some.
+// isHeldByPins reports whether a group member that is not rolled back itself may be waiting because other members still
+// are. That happens if a write races with a rollback, and ends it for only some members.
 func isHeldByPins(d *model.Deployment) bool {
 	return d.PinnedTo() == 0 && d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseGroup
 }
 
-// pinnedMembers returns, by group, the desired states of a package's members that a rollback pins.
+// pinnedMembers returns, by group, the desired states of a package's group members that a rollback has pinned to an
+// earlier revision.
 func (r *resource) pinnedMembers(ctx context.Context, pkg string, set *manifest.Set) (map[string][]model.Deployment, error) {
 	stored, err := r.api.ListDeployments(ctx, url.Values{"package_name": {pkg}})
 	if err != nil {
@@ -92,7 +96,7 @@ func (r *resource) pinnedMembers(ctx context.Context, pkg string, set *manifest.
 		if d.Group() == "" || d.PinnedTo() == 0 {
 			continue
 		}
-		wanted := r.wish(d.Key, set.Deployments)
+		wanted := r.desiredDeployment(d.Key, set.Deployments)
 		if wanted == nil || !staysMember(&d, wanted) || wanted.PinnedTo() != 0 {
 			continue
 		}
@@ -104,26 +108,27 @@ func (r *resource) pinnedMembers(ctx context.Context, pkg string, set *manifest.
 	return groups, nil
 }
 
-// judgeGroup keeps the rollback of a group if its members together still have the content that it took back.
-func (r *resource) judgeGroup(ctx context.Context, set *manifest.Set, documents []found, pinned []model.Deployment) ([]model.Deployment, error) {
+// resolveGroupRollback keeps a group's rollback if its members together still have the content that was rolled back.
+// Otherwise it marks the resource's members for writing, and returns the members that other resources describe.
+func (r *resource) resolveGroupRollback(ctx context.Context, set *manifest.Set, documents []documentState, pinned []model.Deployment) ([]model.Deployment, error) {
 	var others manifest.Set
 	for _, d := range pinned {
 		if documentOf(documents, "deployment", d.Key) == nil {
 			others.Deployments = append(others.Deployments, d)
 		}
 	}
-	undone, err := r.undoes(ctx, slices.Concat(set.WithGroup(pinned[0]), others.Deployments), set.Packages)
+	undone, err := r.undoes(ctx, slices.Concat(set.SameGroupAs(pinned[0]), others.Deployments), set.Packages)
 	if err != nil {
 		return nil, err
 	}
 	for _, d := range pinned {
 		if f := documentOf(documents, "deployment", d.Key); f != nil {
-			f.returned, f.write = undone, !undone
+			f.rolledBack, f.write = undone, !undone
 		}
 	}
 	if undone {
 		return nil, nil
 	}
-	_, err = others.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
+	_, err = others.KeepManualState(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
 	return others.Deployments, err
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A document has one owner: the oldest resource that describes it and is not being deleted. Only
-// the owner writes it, and lists it in its status. A former owner keeps it listed until the next
-// one lists it, or else deletes it. No resource writes the status of another.
+// A document has one owner: the oldest resource that describes it and is not being deleted. Only the owner writes the
+// document, and lists it in its status. A former owner keeps the document listed until the next owner lists it, and
+// deletes it if there is no next owner. No resource writes the status of another.
 
-// concerned returns the resources that describe or list a document, oldest first.
+// concerned returns the resources that describe a document or list it in their status, oldest first.
 func (c *controller) concerned(id string) []*unstructured.Unstructured {
 	var all []*unstructured.Unstructured
 	for _, store := range c.stores {
@@ -70,13 +70,13 @@ func (r *resource) takeOver(ctx context.Context) error {
 		kind, name, _ := strings.Cut(id, "/")
 		leaves := func(o *unstructured.Unstructured) bool { return !wants(o, id) && slices.Contains(writtenBy(o), id) }
 		if r.written(kind, name) == nil && r.otherOwner(id) == nil && slices.ContainsFunc(r.others(id), leaves) {
-			next.Written = append(next.Written, Written{Kind: kind, Name: name})
+			next.Written = append(next.Written, OwnedDocument{Kind: kind, Name: name})
 		}
 	}
 	return r.save(ctx, next)
 }
 
-// yield removes the documents of other owners from the set, and returns those owners.
+// yield removes from the set the documents that other resources own, and returns a message about each of those owners.
 func (r *resource) yield(set *manifest.Set) (owners []string) {
 	owned := func(id string) bool {
 		o := r.otherOwner(id)

@@ -34,15 +34,16 @@ func resourceOf(kind string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: Group, Version: Version, Resource: strings.ToLower(kind) + "s"}
 }
 
-// Read parses the documents of a resource in the same way as files: numbers may stand for strings.
-// It allows values that no cluster can run, because only the server knows whether they are new.
-func Read(kind string, spec map[string]any) (manifest.Set, error) {
-	set, _, err := read(kind, spec)
+// ParseSpec parses the documents in a resource's spec in the same way as files, so numbers may stand for strings. It
+// accepts values that no cluster can run, because only the server knows whether they are already stored, and thus
+// allowed.
+func ParseSpec(kind string, spec map[string]any) (manifest.Set, error) {
+	set, _, err := parseSpec(kind, spec)
 	return set, err
 }
 
-// read is Read, and also returns the unknown fields that are close to known ones.
-func read(kind string, spec map[string]any) (set manifest.Set, unknown []manifest.UnknownField, err error) {
+// parseSpec is like ParseSpec, but also returns the unknown fields that look like misspellings of known ones.
+func parseSpec(kind string, spec map[string]any) (set manifest.Set, unknown []manifest.UnknownField, err error) {
 	text, err := json.Marshal(spec)
 	if err != nil {
 		return set, nil, fmt.Errorf("read spec: %w", err)
@@ -116,8 +117,8 @@ func documentsOf(object *unstructured.Unstructured) []string {
 	return ids
 }
 
-// shortened explains how Kubernetes altered a number that stands for a string, or returns "" if it
-// did not.
+// shortened returns a warning if a package's version is an unquoted number, from which Kubernetes drops trailing zeros.
+// Otherwise it returns "".
 func shortened(kind string, spec map[string]any) string {
 	if _, isText := spec["version"].(string); kind != kindPackage || isText || spec["version"] == nil {
 		return ""

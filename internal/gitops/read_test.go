@@ -36,7 +36,7 @@ func TestDocuments(t *testing.T) {
 		{"cluster", kindCluster, `{"name": "c", "url": "http://crm:8088"}`, []string{"cluster/c"}},
 	} {
 		spec := specOf(t, test.spec)
-		set, err := Read(test.kind, spec)
+		set, err := ParseSpec(test.kind, spec)
 		if err != nil {
 			t.Errorf("%s: %v", test.name, err)
 		}
@@ -54,7 +54,7 @@ func TestDocuments(t *testing.T) {
 // TestReadNumbers: numbers stand for text as in files, and all problems are named.
 func TestReadNumbers(t *testing.T) {
 	t.Parallel()
-	set, err := Read(kindPackage, specOf(t, `{"name": "p", "version": 1.5, "functions": [{"key": "f", "config": {"PORT": 80}, "provision_config": {"cpu_limit": 2}}]}`))
+	set, err := ParseSpec(kindPackage, specOf(t, `{"name": "p", "version": 1.5, "functions": [{"key": "f", "config": {"PORT": 80}, "provision_config": {"cpu_limit": 2}}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestReadNumbers(t *testing.T) {
 	if *set.Packages[0].Version != "1.5" || f.Config["PORT"] != "80" || *f.ProvisionConfig.CPULimit != "2" {
 		t.Errorf("got %+v", set.Packages[0])
 	}
-	_, err = Read(kindDeployment, specOf(t, `{"key": "a b", "package_name": "p", "class_key": "C", "replicas": {"min": 2, "max": 1}}`))
+	_, err = ParseSpec(kindDeployment, specOf(t, `{"key": "a b", "package_name": "p", "class_key": "C", "replicas": {"min": 2, "max": 1}}`))
 	if text := problemsOf(err); !strings.Contains(text, "key: may only hold") || !strings.Contains(text, "; replicas.max: is 1") {
 		t.Errorf("got %s", text)
 	}
@@ -91,12 +91,12 @@ func TestHowIsDeployment(t *testing.T) {
 		},
 		"False " + reasonDeleting: func(d *model.Deployment) { d.DeletionRequestedAt = &d.RolloutStatus.Since },
 	} {
-		if got := howIsDeployment(deployment(change)); string(got.status)+" "+got.reason != want {
+		if got := deploymentReadiness(deployment(change)); string(got.status)+" "+got.reason != want {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 	}
 	rolling := deployment(func(d *model.Deployment) { d.RolloutStatus.Phase = model.RolloutProgressing })
-	if got := howIsDeployment(rolling); got.reason != reasonProgressing {
+	if got := deploymentReadiness(rolling); got.reason != reasonProgressing {
 		t.Errorf("while it is rolled out: %+v", got)
 	}
 }
@@ -109,12 +109,12 @@ func TestReadSecrets(t *testing.T) {
 		{kindPackage, `{"name": "p", "deployments": [{"key": "a", "class_key": "C", "env_overrides": {"a": {"secrets": ["NAME"]}}}]}`},
 		{kindDeployment, `{"key": "a", "package_name": "p", "class_key": "C", "functions": [{"function_key": "f", "pull_secrets": ["NAME"]}]}`},
 	} {
-		set, err := Read(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", "db")))
+		set, err := ParseSpec(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", "db")))
 		if text, _ := json.Marshal([]any{set.Packages, set.Deployments}); err != nil || !strings.Contains(string(text), `secrets":["db"]`) {
 			t.Errorf("%s: got %s, %v, want the Secret", test.spec, text, err)
 		}
 		for _, name := range []string{"", "..", "a/b", "DB", "d\u0431", "oaas.bank.db"} {
-			if _, err := Read(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", name))); err == nil || !strings.Contains(err.Error(), "secrets[0]") {
+			if _, err := ParseSpec(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", name))); err == nil || !strings.Contains(err.Error(), "secrets[0]") {
 				t.Errorf("%s with %q: got %v, want a refusal", test.spec, name, err)
 			}
 		}

@@ -16,18 +16,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// prune retires the documents that the resource has written and has not described for the grace
-// period. For its results see retire.
-func (r *resource) prune(ctx context.Context) (left []Written, again time.Duration, err error) {
+// prune hands over or deletes the documents that the resource has written but no longer describes. It waits for the
+// grace period before it deletes one. Its results are those of retire.
+func (r *resource) prune(ctx context.Context) (left []OwnedDocument, again time.Duration, err error) {
 	for _, id := range documentsOf(r.object) {
 		r.c.forget(r.timer(id))
 	}
-	dropped := slices.DeleteFunc(r.dropped(), func(w Written) bool {
-		// An OPackage with only deployments leaves its package to other resources, but still needs
-		// it.
+	dropped := slices.DeleteFunc(r.dropped(), func(w OwnedDocument) bool {
+		// An OPackage that now has only deployments no longer describes its package, but still needs it, so the package
+		// is kept.
 		return w.Kind != "deployment" && (r.keepsDocuments() || w.Name == fmt.Sprint(r.spec["name"]))
 	})
-	return r.retire(ctx, dropped, r.c.Grace)
+	return r.retire(ctx, dropped, r.c.GracePeriod)
 }
 
 // timer returns the key of a document in controller.dropped.
@@ -41,12 +41,12 @@ const takeOverPause = time.Second
 // retire hands documents over to their next owner, and deletes those that find none within the
 // grace period. left holds the documents that the status must still list, even after an error.
 // again is when to check them next.
-func (r *resource) retire(ctx context.Context, documents []Written, grace time.Duration) (left []Written, again time.Duration, err error) {
-	// In alphabetical order, deployments come before their package, which can't be deleted before
-	// them.
-	slices.SortStableFunc(documents, func(a, b Written) int { return strings.Compare(a.Kind, b.Kind) })
+func (r *resource) retire(ctx context.Context, documents []OwnedDocument, grace time.Duration) (left []OwnedDocument, again time.Duration, err error) {
+	// Sort by kind. That puts deployments before packages, which is needed because a package can't be deleted while it
+	// has deployments.
+	slices.SortStableFunc(documents, func(a, b OwnedDocument) int { return strings.Compare(a.Kind, b.Kind) })
 	for _, w := range documents {
-		gone, pause := false, latest
+		gone, pause := false, maxRetryDelay
 		switch owner, rest := r.otherOwner(w.id()), grace-r.c.droppedFor(r.timer(w.id())); {
 		case owner != nil:
 			gone, pause = slices.Contains(writtenBy(owner), w.id()), takeOverPause
@@ -55,7 +55,7 @@ func (r *resource) retire(ctx context.Context, documents []Written, grace time.D
 			pause = rest
 		case err == nil && (len(left) == 0 || left[0].Kind == w.Kind):
 			if gone, err = r.delete(ctx, w); err == nil {
-				w.From = goes
+				w.SourceGeneration = deletionRequested
 			}
 			if gone && r.object.GetDeletionTimestamp() == nil {
 				r.record(ctx, "Deleted", w.id()+" is deleted: this resource does not describe it any more")
@@ -66,13 +66,13 @@ func (r *resource) retire(ctx context.Context, documents []Written, grace time.D
 			continue
 		}
 		left, again = append(left, w), sooner(again, pause)
-		r.c.note(r.item, true)
+		r.c.setRefused(r.item, true)
 	}
 	return left, again, err
 }
 
 // delete deletes a document, and reports whether it is gone.
-func (r *resource) delete(ctx context.Context, w Written) (gone bool, err error) {
+func (r *resource) delete(ctx context.Context, w OwnedDocument) (gone bool, err error) {
 	switch w.Kind {
 	case "deployment":
 		return r.undeploy(ctx, w.Name, r.packageOf(w.Name))
@@ -81,7 +81,7 @@ func (r *resource) delete(ctx context.Context, w Written) (gone bool, err error)
 	default:
 		_, err = r.api.DeleteCluster(ctx, w.Name, client.WriteOptions{})
 	}
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return false, fmt.Errorf("delete %s: %w", w.id(), err)
 	}
 	return true, nil
@@ -118,38 +118,37 @@ func (c *controller) forget(key string) {
 // again after this resource deleted it.
 func (r *resource) undeploy(ctx context.Context, key, pkg string) (gone bool, err error) {
 	d, err := r.api.GetDeployment(ctx, key)
-	if client.NotFound(err) || err == nil && pkg != "" && d.PackageName != pkg {
+	if client.IsNotFound(err) || err == nil && pkg != "" && d.PackageName != pkg {
 		return true, nil
 	}
 	if err == nil && d.DeletionRequestedAt == nil {
-		if w := r.written("deployment", key); w != nil && w.From == goes {
+		if w := r.written("deployment", key); w != nil && w.SourceGeneration == deletionRequested {
 			return true, nil
 		}
 		_, err = r.api.DeleteDeployment(ctx, key, client.WriteOptions{})
 	}
-	if client.NotFound(err) {
+	if client.IsNotFound(err) {
 		return true, nil
 	}
 	return false, err
 }
 
-// deletionShare divides the grace period to give the time for which a deleted resource's documents
-// are kept. Another resource may have just started to describe them, and the watch may report that
-// late.
+// deletionShare shortens the grace period for a resource that is being deleted: its documents are kept for GracePeriod
+// / deletionShare. Another resource may have just started to describe them, and the watch may report that late.
 const deletionShare = 10
 
 // remove deletes the documents of a resource that is being deleted, and then removes its finalizer.
 func (r *resource) remove(ctx context.Context) (time.Duration, error) {
-	r.c.note(r.item, false)
-	if !r.held() {
+	r.c.setRefused(r.item, false)
+	if !r.hasFinalizer() {
 		return 0, nil
 	}
 	if r.keepsDocuments() {
 		return 0, r.letGo(ctx, "the documents stay, as its annotation says")
 	}
-	undefined, err := r.c.undefined(ctx, r.item.kind)
+	undefined, err := r.c.isCRDDeleted(ctx, r.item.kind)
 	if err != nil {
-		return tryAgain, r.tell(ctx, r.status, isFalse(reasonDeleting, err.Error()), finding{}, true)
+		return tryAgain, r.writeConditions(ctx, r.status, isFalse(reasonDeleting, err.Error()), finding{}, true)
 	}
 	if undefined {
 		return 0, r.letGo(ctx, "the documents stay: the resource definition is being deleted, not just this resource")
@@ -160,28 +159,28 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	}
 	next := r.status
 	var again time.Duration
-	next.Written, again, err = r.retire(ctx, documents, r.c.Grace/deletionShare)
+	next.Written, again, err = r.retire(ctx, documents, r.c.GracePeriod/deletionShare)
 	switch {
 	case model.CodeOf(err) == model.CodeConflict:
-		return tryAgain, r.tell(ctx, next, isFalse(reasonDeleting, "waits: "+problemsOf(err)), finding{}, false)
+		return tryAgain, r.writeConditions(ctx, next, isFalse(reasonDeleting, "waits: "+problemsOf(err)), finding{}, false)
 	case err != nil:
 		return r.fail(ctx, next, err)
 	case len(next.Written) == 0:
-		return 0, r.hold(ctx, false)
+		return 0, r.ensureFinalizer(ctx, false)
 	}
 	why := "checking whether another resource takes over its documents"
-	if i := slices.IndexFunc(next.Written, func(w Written) bool { return w.From == goes }); i >= 0 {
+	if i := slices.IndexFunc(next.Written, func(w OwnedDocument) bool { return w.SourceGeneration == deletionRequested }); i >= 0 {
 		why = "waiting for the last unit of " + next.Written[i].id()
 	}
-	return again, r.tell(ctx, next, isFalse(reasonDeleting, why), finding{}, false)
+	return again, r.writeConditions(ctx, next, isFalse(reasonDeleting, why), finding{}, false)
 }
 
-// own returns the documents that the resource has written. If the program stopped before it could
-// list a document, that document is recognized because it matches the resource. own is called when
-// the deletion starts; a document that appears later has another owner.
-func (r *resource) own(ctx context.Context) ([]Written, error) {
+// own returns the documents that the resource has written. If the program stopped before it could list a document in
+// the status, that document is recognized because it matches the resource. own looks for such documents only when the
+// deletion starts; a document that appears later has another owner.
+func (r *resource) own(ctx context.Context) ([]OwnedDocument, error) {
 	listed := slices.Clone(r.status.Written)
-	set, err := Read(r.item.kind, r.spec)
+	set, err := ParseSpec(r.item.kind, r.spec)
 	if err != nil || r.retiring() {
 		return listed, nil //nolint:nilerr // nothing was written from an invalid spec
 	}
@@ -191,23 +190,23 @@ func (r *resource) own(ctx context.Context) ([]Written, error) {
 	}
 	for _, f := range documents {
 		if f.exists && !f.write && r.written(f.kind, f.name) == nil && r.otherOwner(f.id()) == nil {
-			listed = append(listed, Written{Kind: f.kind, Name: f.name})
+			listed = append(listed, OwnedDocument{Kind: f.kind, Name: f.name})
 		}
 	}
 	return listed, err
 }
 
-// retiring reports whether the status lists the documents that the resource's deletion still waits
-// for.
+// retiring reports whether the resource's deletion is already under way. The status then lists exactly the documents
+// that the deletion still waits for.
 func (r *resource) retiring() bool {
-	stalled := meta.FindStatusCondition(r.status.Conditions, Stalled)
+	stalled := meta.FindStatusCondition(r.status.Conditions, ConditionStalled)
 	return stalled != nil && stalled.Status == metav1.ConditionFalse && stalled.Reason == reasonDeleting
 }
 
 // packageOf returns a deployment's package according to the resource, or "" if the resource names
 // none.
 func (r *resource) packageOf(key string) string {
-	set, err := Read(r.item.kind, r.spec)
+	set, err := ParseSpec(r.item.kind, r.spec)
 	if err != nil {
 		return ""
 	}
@@ -222,14 +221,14 @@ func (r *resource) packageOf(key string) string {
 // letGo lets the resource be deleted, and keeps its documents.
 func (r *resource) letGo(ctx context.Context, why string) error {
 	r.record(ctx, "Released", why)
-	return r.hold(ctx, false)
+	return r.ensureFinalizer(ctx, false)
 }
 
 var definitions = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 
-// undefined reports whether the definition of a kind is being deleted, and all its resources with
-// it.
-func (c *controller) undefined(ctx context.Context, kind string) (bool, error) {
+// isCRDDeleted reports whether the CustomResourceDefinition of a kind is gone or being deleted, which deletes all its
+// resources too.
+func (c *controller) isCRDDeleted(ctx context.Context, kind string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	resource := resourceOf(kind)

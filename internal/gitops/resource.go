@@ -22,14 +22,14 @@ import (
 const (
 	// finalizer keeps a resource until its documents are gone.
 	finalizer = Group + "/documents"
-	// onDelete is the annotation that controls what happens to the documents. Its value is keep, or
-	// it is absent.
+	// onDelete is the annotation that keeps a resource's documents in the control plane when the resource is deleted.
+	// Its only value is "keep".
 	onDelete = Group + "/on-delete"
-	// manager is the name under which resources are changed.
+	// manager is the field manager name under which this controller changes resources.
 	manager = "oprc-pm-gitops"
 )
 
-// resource is a resource as it was read for one reconcile.
+// resource is a Kubernetes resource as it was read for one reconcile.
 type resource struct {
 	c      *controller
 	api    *client.Client
@@ -37,7 +37,7 @@ type resource struct {
 	object *unstructured.Unstructured
 	spec   map[string]any
 	status Status
-	// version is the newest known version of the resource.
+	// version is the newest known resourceVersion of the resource.
 	version string
 }
 
@@ -57,8 +57,8 @@ func (c *controller) resource(object *unstructured.Unstructured) (*resource, err
 }
 
 // written returns the status entry for a document, or nil if the resource has not written it.
-func (r *resource) written(kind, name string) *Written {
-	i := slices.IndexFunc(r.status.Written, func(w Written) bool { return w.Kind == kind && w.Name == name })
+func (r *resource) written(kind, name string) *OwnedDocument {
+	i := slices.IndexFunc(r.status.Written, func(w OwnedDocument) bool { return w.Kind == kind && w.Name == name })
 	if i < 0 {
 		return nil
 	}
@@ -66,20 +66,20 @@ func (r *resource) written(kind, name string) *Written {
 }
 
 // dropped returns the documents that the resource has written but no longer describes.
-func (r *resource) dropped() []Written {
+func (r *resource) dropped() []OwnedDocument {
 	described := documentsOf(r.object)
-	return slices.DeleteFunc(slices.Clone(r.status.Written), func(w Written) bool { return slices.Contains(described, w.id()) })
+	return slices.DeleteFunc(slices.Clone(r.status.Written), func(w OwnedDocument) bool { return slices.Contains(described, w.id()) })
 }
 
 func (r *resource) client() dynamic.ResourceInterface {
 	return r.c.Kubernetes.Resource(resourceOf(r.item.kind)).Namespace(r.item.namespace)
 }
 
-func (r *resource) held() bool { return slices.Contains(r.object.GetFinalizers(), finalizer) }
+func (r *resource) hasFinalizer() bool { return slices.Contains(r.object.GetFinalizers(), finalizer) }
 
-// hold adds or removes the finalizer that keeps the resource until its documents are gone.
-func (r *resource) hold(ctx context.Context, hold bool) error {
-	if r.held() == hold {
+// ensureFinalizer adds or removes the finalizer that keeps the resource until its documents are gone.
+func (r *resource) ensureFinalizer(ctx context.Context, hold bool) error {
+	if r.hasFinalizer() == hold {
 		return nil
 	}
 	after, err := setFinalizer(ctx, r.client(), r.object, hold)
@@ -89,7 +89,8 @@ func (r *resource) hold(ctx context.Context, hold bool) error {
 	return err
 }
 
-// setFinalizer returns the updated resource, or its last version if it is gone.
+// setFinalizer adds the finalizer if hold is true, and otherwise removes it. It returns the updated resource, or the
+// last known version if the resource is gone.
 func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, object *unstructured.Unstructured, hold bool) (*unstructured.Unstructured, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -168,7 +169,7 @@ func (r *resource) patchStatus(ctx context.Context, status Status) error {
 // maxMessage is the length limit for the message of a Kubernetes event.
 const maxMessage = 1024
 
-// record creates an event about the resource. Losing one is harmless.
+// record creates a Kubernetes event about the resource. A failure is only logged, because losing an event is harmless.
 func (r *resource) record(ctx context.Context, reason, message string) {
 	if len(message) > maxMessage {
 		message = message[:maxMessage-3] + "..."

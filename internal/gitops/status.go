@@ -11,7 +11,7 @@ type Status struct {
 	// running) and Stalled (it needs attention).
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// Written are the documents that belong to this resource.
-	Written []Written `json:"written,omitempty"`
+	Written []OwnedDocument `json:"written,omitempty"`
 	// Class is the deployed class, as PACKAGE.CLASS.
 	Class string `json:"class,omitempty"`
 	// Clusters are the clusters in which the class runs, or will run.
@@ -20,8 +20,8 @@ type Status struct {
 	Revision int64 `json:"revision,omitempty"`
 }
 
-// Written is a document that a resource has written.
-type Written struct {
+// OwnedDocument is a document that a resource has written.
+type OwnedDocument struct {
 	// Kind is package, deployment or cluster.
 	Kind string `json:"kind"`
 	// Name is the document's name in the control plane.
@@ -32,22 +32,23 @@ type Written struct {
 	// Created is the document's creation time. Generations restart when a document is deleted and
 	// recreated.
 	Created string `json:"created,omitempty"`
-	// From is the generation of this resource that the document was last written from.
-	From int64 `json:"from"`
+	// SourceGeneration is the generation of this resource that the document was last written from.
+	SourceGeneration int64 `json:"from"`
 }
 
-func (w Written) id() string { return w.Kind + "/" + w.Name }
+func (w OwnedDocument) id() string { return w.Kind + "/" + w.Name }
 
-// goes is the value of Written.From for a deployment that this resource has deleted but that still
-// exists.
-const goes = -1
+// deletionRequested is the value of OwnedDocument.SourceGeneration for a deployment that this resource has deleted but
+// that still exists.
+const deletionRequested = -1
 
 // Types of conditions.
 const (
-	// Ready: the control plane matches the resource, and what it describes is running.
-	Ready = "Ready"
-	// Synced: the control plane matches the resource.
-	Synced = "Synced"
-	// Stalled: nothing will change until a person intervenes.
-	Stalled = "Stalled"
+	// ConditionReady means that the control plane matches the resource, and that what the resource describes is
+	// running.
+	ConditionReady = "Ready"
+	// ConditionSynced means that the control plane matches the resource.
+	ConditionSynced = "Synced"
+	// ConditionStalled means that nothing will change until a person intervenes.
+	ConditionStalled = "Stalled"
 )

@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// allow is the annotation that does what --allow does. Its value has reasons, separated by commas.
+// allow is the annotation that accepts changes which the server would refuse as likely mistakes, as the flag --allow
+// does. Its value is a comma-separated list of reasons.
 const allow = Group + "/allow"
 
 func (r *resource) allowed() model.Allowed {
@@ -27,17 +28,18 @@ func (r *resource) allowed() model.Allowed {
 	return reasons
 }
 
-// write hands the documents that need writing to the server as one set, and records them in wrote. It fails rather than
-// overwrite a pause, a cordon or a rollback made since they were read. lifted are the members of groups that other resources
-// describe, and that this write takes along.
-func (r *resource) write(ctx context.Context, set manifest.Set, documents []found, lifted []model.Deployment, unknown []manifest.UnknownField, wrote map[string]Written) error {
-	writing, sent := map[string]*found{}, map[string]*found{}
+// write sends the documents that need writing to the server as one set, and records them in wrote. It fails rather than
+// overwrite a pause, a cordon or a rollback made since they were read. lifted holds the group members that other
+// resources describe, and whose rollback ends with this write.
+func (r *resource) write(ctx context.Context, set manifest.Set, documents []documentState, lifted []model.Deployment, unknown []manifest.UnknownField, wrote map[string]OwnedDocument) error {
+	writing, sent := map[string]*documentState{}, map[string]*documentState{}
 	for i := range documents { // a package comes before its deployments
 		f := &documents[i]
 		if f.write {
 			writing[f.id()] = f
 		}
-		// The server judges a package by the deployments that come with it, and does not write the unchanged ones.
+		// Also send the unchanged deployments of a changed package. The server checks a package against the deployments
+		// that come with it, and does not rewrite the unchanged ones.
 		if f.write || f.isAsDescribed() && writing["package/"+f.deployment.PackageName] != nil {
 			sent[f.id()] = f
 		}
@@ -49,7 +51,7 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 	}
 	changed.Deployments = append(changed.Deployments, lifted...)
 	answer, err := r.send(ctx, changed, sent, unknown, plans.ApplyOptions{})
-	if client.DropsDeployed(err) {
+	if client.IsDeployedClassConflict(err) {
 		moving, unread := r.movingAway(ctx, changed, set.Deployments)
 		if unread != nil {
 			return unread
@@ -58,7 +60,7 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 			answer, err = r.send(ctx, changed, sent, unknown, plans.ApplyOptions{})
 		}
 	}
-	if client.DropsDeployed(err) { // the caller prunes after this error, so any other refusal must come first
+	if client.IsDeployedClassConflict(err) { // the caller prunes after this error, so any other refusal must come first
 		if _, refusal := r.send(ctx, changed, sent, unknown, plans.ApplyOptions{DryRun: true, Force: true}); refusal != nil {
 			return refusal
 		}
@@ -66,12 +68,12 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 	if model.CodeOf(err) == model.CodeUnknownOutcome {
 		for id, f := range writing {
 			if r.written(f.kind, f.name) == nil {
-				wrote[id] = Written{Kind: f.kind, Name: f.name}
+				wrote[id] = OwnedDocument{Kind: f.kind, Name: f.name}
 			}
 		}
 	}
-	for i := 0; err == nil && i < len(answer.Things); i++ {
-		if t := &answer.Things[i]; writing[t.ID()] != nil {
+	for i := 0; err == nil && i < len(answer.Items); i++ {
+		if t := &answer.Items[i]; writing[t.ID()] != nil {
 			wrote[t.ID()] = r.noteWrite(ctx, t, writing[t.ID()])
 		}
 	}
@@ -79,43 +81,45 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 }
 
 // noteWrite records what a write has caused as events of the resource, and returns the entry for the status.
-func (r *resource) noteWrite(ctx context.Context, t *plans.Thing, f *found) Written {
+func (r *resource) noteWrite(ctx context.Context, t *plans.ItemResult, f *documentState) OwnedDocument {
 	for _, line := range manifest.EffectLines(t.Name, t.Effects, true) {
 		r.record(ctx, "ClusterChanged", line)
 	}
 	if f.edited {
 		r.record(ctx, "PutBack", f.id()+" matches this resource again: "+f.how)
 	}
-	return Written{Kind: t.Kind, Name: t.Name, Generation: int64(t.Generation), From: r.object.GetGeneration()}
+	return OwnedDocument{Kind: t.Kind, Name: t.Name, Generation: int64(t.Generation), SourceGeneration: r.object.GetGeneration()}
 }
 
-// send sends one batch. read has what was read of the resource's own documents in it.
-func (r *resource) send(ctx context.Context, set manifest.Set, read map[string]*found, unknown []manifest.UnknownField, o plans.ApplyOptions) (plans.Applied, error) {
+// send applies set as one batch. read holds the state in which the resource's own documents were last read, so that the
+// server can detect concurrent changes.
+func (r *resource) send(ctx context.Context, set manifest.Set, read map[string]*documentState, unknown []manifest.UnknownField, o plans.ApplyOptions) (plans.ApplyResult, error) {
 	documents, err := plans.DocumentsOf(set)
 	if err != nil {
-		return plans.Applied{}, err
+		return plans.ApplyResult{}, err
 	}
 	next := 0
 	set.Each(func(kind, name string) {
-		// A package has no switches, so it can be overwritten. A deployment may move to another package only if this
-		// resource already owns it.
+		// A package has no pause, cordon or drain to lose, so it is written without a generation check. A deployment
+		// may move to another package only if this resource already owns it.
 		if f := read[kind+"/"+name]; f != nil && kind != manifest.KindPackage {
 			documents[next].Generation, documents[next].TakeOver = uint64(f.generation), r.written(kind, name) != nil
 		}
 		next++
 	})
-	batch := manifest.Batch{Documents: documents, Unknown: unknown, Exact: true}
+	batch := manifest.Batch{Documents: documents, UnknownFields: unknown, OverwriteManualState: true}
 	for _, w := range r.dropped() {
 		if w.Kind == manifest.KindDeployment && r.otherOwner(w.id()) == nil {
-			batch.Deletions = append(batch.Deletions, manifest.Deletion{Kind: w.Kind, Name: w.Name, Later: true})
+			batch.Deletions = append(batch.Deletions, manifest.Deletion{Kind: w.Kind, Name: w.Name, AnnounceOnly: true})
 		}
 	}
 	o.Allowed = r.allowed()
 	return plans.Apply(ctx, r.api, batch, o)
 }
 
-// movingAway returns the deployments that leave the classes which the package of a write drops, whichever resources
-// describe them. They must be written with it. own holds this resource's deployments.
+// movingAway handles a write that removes classes from a package. It returns the desired states of the deployments that
+// still use those classes, whichever resources describe them. They must be written together with the package. own holds
+// this resource's deployments.
 func (r *resource) movingAway(ctx context.Context, changed manifest.Set, own []model.Deployment) ([]model.Deployment, error) {
 	p := changed.Packages[0]
 	present, err := r.api.ListDeployments(ctx, url.Values{"package_name": {p.Name}})
@@ -128,16 +132,17 @@ func (r *resource) movingAway(ctx context.Context, changed manifest.Set, own []m
 			slices.ContainsFunc(changed.Deployments, func(written model.Deployment) bool { return written.Key == d.Key }) {
 			continue
 		}
-		if next := r.wish(d.Key, own); next != nil && next.PackageName == p.Name {
+		if next := r.desiredDeployment(d.Key, own); next != nil && next.PackageName == p.Name {
 			moving.Deployments = append(moving.Deployments, *next)
 		}
 	}
-	_, err = moving.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
+	_, err = moving.KeepManualState(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
 	return moving.Deployments, err
 }
 
-// undoes asks the server whether these deployments would bring back a version that was rolled back. It is false if the
-// annotation allows that. If their package is among packages, that replaces the stored one.
+// undoes asks the server, with a dry run, whether these deployments would bring back a version that was rolled back. It
+// returns false if the resource's allow annotation permits that. If the deployments' package is in packages, the dry
+// run uses that version instead of the stored one.
 func (r *resource) undoes(ctx context.Context, together []model.Deployment, packages []model.Package) (bool, error) {
 	set := manifest.Set{Deployments: together}
 	if at := slices.IndexFunc(packages, func(p model.Package) bool { return p.Name == together[0].PackageName }); at >= 0 {
@@ -151,7 +156,7 @@ func (r *resource) undoes(ctx context.Context, together []model.Deployment, pack
 	isRolledBack := func(reason string) bool { return strings.HasPrefix(reason, manifest.MistakeRolledBack+":") }
 	options := plans.ApplyOptions{DryRun: true, Force: true, TakeOver: true, Allowed: r.allowed()}
 	for {
-		_, err := plans.Apply(ctx, r.api, manifest.Batch{Documents: documents, Exact: true}, options)
+		_, err := plans.Apply(ctx, r.api, manifest.Batch{Documents: documents, OverwriteManualState: true}, options)
 		refused, ok := errors.AsType[*model.Error](err)
 		switch {
 		case !ok || refused.Reason != model.ReasonMistake:
@@ -163,7 +168,8 @@ func (r *resource) undoes(ctx context.Context, together []model.Deployment, pack
 	}
 }
 
-// refusalOf words the refusal of a mistake for a resource, which has an annotation in place of the flag.
+// refusalOf rewords the server's refusal of a likely mistake, so that it suggests the allow annotation instead of the
+// flag --allow.
 func refusalOf(refused *model.Error) string {
 	reasons := model.Allowed(refused.Subjects)
 	return strings.TrimSuffix(refused.Message, reasons.Flags()) + fmt.Sprintf("%q to the annotation %s", strings.Join(reasons, ","), allow)

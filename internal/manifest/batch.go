@@ -6,27 +6,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// BatchType is the content type of a Batch. A node that does not know it refuses the request.
-const BatchType = "application/vnd.oprc-pm.batch"
+// BatchContentType is the content type of a Batch. A node that does not know it refuses the request.
+const BatchContentType = "application/vnd.oprc-pm.batch"
 
-// Batch is a set of documents, or a part of one, as the command line and GitOps send it to POST /api/v1/apply.
-// Unlike the text of a manifest, it can also say what the set deletes, and what came in earlier batches.
-// A package is always in the same batch as its deployments.
+// Batch is a set of documents, or a part of one, as the command line and GitOps send it to POST /api/v1/apply. Unlike a
+// manifest in YAML, it can also say what to delete, and what earlier batches of the same set contained. A package is
+// always in the same batch as its deployments.
 type Batch struct {
 	Documents []Document `json:"documents,omitempty"`
-	// Unknown has the fields of the files that Documents lack, because no type has them.
-	Unknown   []UnknownField `json:"unknown,omitempty"`
-	Deletions []Deletion     `json:"deletions,omitempty"`
-	// Earlier is for the dry run of a batch that is not the first.
-	Earlier Earlier `json:"earlier,omitzero"`
-	// Exact stores the pauses, cordons and drains of the documents, where otherwise the stored ones are kept.
-	Exact bool `json:"exact,omitempty"`
-	// Exported means that a control plane has stored these documents before, so their own mistakes are not new.
-	Exported bool   `json:"exported,omitempty"`
-	Detail   Detail `json:"detail,omitempty"`
+	// UnknownFields lists the fields of the user's files that no type defines, and that are therefore missing from
+	// Documents.
+	UnknownFields []UnknownField `json:"unknown,omitempty"`
+	Deletions     []Deletion     `json:"deletions,omitempty"`
+	// Prior is set for the dry run of any batch but the first, because a dry run has not stored the batches before it.
+	Prior PriorBatches `json:"earlier,omitzero"`
+	// OverwriteManualState stores the pauses, cordons and drains exactly as the documents give them. Without it, the
+	// server keeps the stored ones.
+	OverwriteManualState bool `json:"exact,omitempty"`
+	// FromExport means that the documents come from an export. A control plane has accepted them before, so the likely
+	// mistakes in them are not refused as new.
+	FromExport bool   `json:"exported,omitempty"`
+	Detail     Detail `json:"detail,omitempty"`
 }
 
-// The kinds of documents, as messages and answers name them.
+// The kinds of documents, as they are named in messages and responses.
 const (
 	KindCluster      = "cluster"
 	KindPackage      = "package"
@@ -34,11 +37,12 @@ const (
 	KindRuntimeState = "runtime-state"
 )
 
-// Document is one object of a batch.
+// Document is one cluster, package, deployment or runtime state in a batch.
 type Document struct {
 	Kind string          `json:"kind"`
 	Body json.RawMessage `json:"body"`
-	// Generation, if not 0, is the generation that the stored object must have, unless it is unchanged.
+	// Generation, if not 0, is a precondition: the stored document must have this generation, unless the batch leaves
+	// it unchanged.
 	Generation uint64 `json:"generation,omitempty"`
 	// TakeOver stores a deployment even if it belongs to another package.
 	TakeOver bool `json:"take_over,omitempty"`
@@ -48,30 +52,32 @@ type Document struct {
 type Deletion struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Package, if set, keeps a deployment that belongs to another package.
+	// Package, if set, limits the deletion to a deployment of this package. A deployment that belongs to another
+	// package is kept.
 	Package string `json:"package,omitempty"`
 	// Cascade deletes the deployments of a package with it.
 	Cascade bool `json:"cascade,omitempty"`
-	// Later deletes nothing. It announces that the sender is going to delete a deployment.
-	Later bool `json:"later,omitempty"`
+	// AnnounceOnly means that this batch deletes nothing, and only announces that the sender is going to delete the
+	// deployment later.
+	AnnounceOnly bool `json:"later,omitempty"`
 }
 
 // The outcomes of a deletion.
 const (
-	Deleted = "deleted"
-	// Absent means that there was nothing to delete.
-	Absent = "absent"
-	// Foreign means that the deployment stays, because it belongs to another package.
-	Foreign = "foreign"
+	DeletionDone = "deleted"
+	// DeletionNotFound means that there was nothing to delete.
+	DeletionNotFound = "absent"
+	// DeletionSkippedOtherPackage means that the deployment stays, because it belongs to another package.
+	DeletionSkippedOtherPackage = "foreign"
 )
 
-// Earlier describes what the batches before this one will have stored.
-type Earlier struct {
-	// Packages are those that this batch depends on, each after its own dependencies.
+// PriorBatches describes what the batches before this one will have stored, so that a dry run can take it into account.
+type PriorBatches struct {
+	// Packages lists the packages of prior batches that this batch depends on, each after its own dependencies.
 	Packages []Dependency `json:"packages,omitempty"`
-	// Targets are the names and the environments of their clusters.
+	// Targets holds the names and the environments of the clusters in prior batches.
 	Targets []string `json:"targets,omitempty"`
-	// Usage is that of the previous answer.
+	// Usage is each project's usage, as the response to the previous batch reported it.
 	Usage map[string]model.ProjectUsage `json:"usage,omitempty"`
 }
 
@@ -81,14 +87,15 @@ type Dependency struct {
 	Dependencies []string `json:"dependencies,omitempty"`
 }
 
-// Detail says what the answer to a batch has besides outcomes and warnings.
+// Detail selects what the response to a batch contains besides outcomes and warnings.
 type Detail string
 
 const (
-	// Outcomes adds short plans to the answer of a write, and nothing to that of a dry run.
-	Outcomes Detail = ""
-	// Diffs adds the difference of each document, and short plans of what changes.
-	Diffs Detail = "diffs"
-	// Plans adds the whole plan of each deployment.
-	Plans Detail = "plans"
+	// DetailOutcomes is the default. It adds a summary of each deployment's plan to the response of a real write, and
+	// nothing to the response of a dry run.
+	DetailOutcomes Detail = ""
+	// DetailDiffs adds a diff of each document, and a summary of the plan of each deployment that changes.
+	DetailDiffs Detail = "diffs"
+	// DetailPlans adds the whole plan of each deployment.
+	DetailPlans Detail = "plans"
 )

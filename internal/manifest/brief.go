@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// BriefText renders what a deployment's file sets beyond its names and targets, as YAML for people. It may be empty.
+// BriefText renders a deployment's settings as YAML for people, without its key, package, class and targets. The result
+// may be empty.
 func BriefText(dep model.Deployment) (string, error) {
 	members, err := model.EncodeDeployment(dep)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// CheckProblems returns the rollout checks whose method could never be called. A package of the set
-// takes precedence over the stored one.
+// CheckProblems returns a problem for each rollout check whose method could never be called. If the set has a
+// deployment's package, that is used instead of the stored package.
 func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, error) {
 	var problems []model.Problem
 	described := s.PackagesByName()

@@ -13,36 +13,40 @@ import (
 var (
 	wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
 	nonLetter = regexp.MustCompile(`[^A-Z]+`)
-	// credentialWords matches up to the last credential in a key, and captures the words after it.
+	// credentialWords matches a config key that contains a word such as PASSWORD or TOKEN, and captures the words after
+	// the last such word.
 	credentialWords = regexp.MustCompile(`^.*(?:PASSWORD|PASSWD|PASSPHRASE|\b(?:SECRET|TOKEN|CREDENTIALS?|` +
 		`(?:API|PRIVATE|SECRET|ACCESS|SIGNING|ENCRYPTION) ?KEY))\b(.*)`)
-	// aboutWords, after a credential, make the key a setting about it: TOKEN_URL.
+	// aboutWords matches words that turn a credential's name into a harmless setting about it, such as URL in
+	// TOKEN_URL.
 	aboutWords = regexp.MustCompile(`\b(?:FILE|PATH|DIR|URL|URI|ENDPOINT|HOST|PORT|NAME|ID|ARN|REF|HEADER|PREFIX|TYPE|MODE|PROVIDER|` +
 		`ISSUER|AUDIENCE|SCOPES?|ALGORITHM|POLICY|TTL|TIMEOUT|LIFETIME|EXPIR[A-Z]+|SECONDS|MINUTES|DAYS|MIN|MAX|LIMIT|BUDGET|COUNT|LENGTH|SIZE)\b`)
-	// harmlessValue matches no value, a switch, a path, and a reference to another variable.
+	// harmlessValue matches values that can't be credentials: an empty string, a boolean, a path, or a reference to
+	// another variable.
 	harmlessValue = regexp.MustCompile(`^(?:|(?i:true|false)|/[\w.-]+/[\w./-]+|\$\(\w+\))$`)
 )
 
-// Password is a value in config that seems to be a credential.
-type Password struct {
+// SuspectedCredential is a value in a function's config that looks like a credential.
+type SuspectedCredential struct {
 	// Path is KIND/NAME of the document, and Key the name of the variable.
 	Path, Key string
 	// IsStored means that the stored document or its package has this value already.
 	IsStored bool
 }
 
-// Problem describes the password, without its value.
-func (p Password) Problem() model.Problem {
+// Problem returns a warning about the credential, which does not reveal its value.
+func (p SuspectedCredential) Problem() model.Problem {
 	return model.Problem{Path: p.Path, Message: "config seems to hold a credential (" + p.Key + "), which every viewer and backup can read. " +
 		"Put it into a Kubernetes Secret, and name that under secrets: (see docs/secrets.md)"}
 }
 
-// variable is an entry of config.
+// variable is one entry of a function's config.
 type variable struct{ key, value string }
 
-// Passwords returns the passwords of the set. It leaves out functions with a module, which can't have secrets.
-// A document that can't be read counts as missing, and so do all if c is nil.
-func (s *Set) Passwords(ctx context.Context, c Stored) (found []Password) {
+// SuspectedCredentials returns the config values in the set that look like credentials. It skips WebAssembly functions,
+// which can't use Kubernetes Secrets. A stored document that can't be read counts as missing; if c is nil, all stored
+// documents do.
+func (s *Set) SuspectedCredentials(ctx context.Context, c Stored) (found []SuspectedCredential) {
 	described := map[string]packageConfig{}
 	stored := storedConfigs{c, map[string]packageConfig{}}
 	for i := range s.Packages {
@@ -75,14 +79,14 @@ func (s *Set) Passwords(ctx context.Context, c Stored) (found []Password) {
 	return found
 }
 
-func appendPasswords(found []Password, path string, own, stored map[variable]bool) []Password {
+func appendPasswords(found []SuspectedCredential, path string, own, stored map[variable]bool) []SuspectedCredential {
 	isStored := map[string]bool{}
 	for v := range own {
 		others, isSeen := isStored[v.key]
 		isStored[v.key] = stored[v] && (others || !isSeen)
 	}
 	for _, key := range slices.Sorted(maps.Keys(isStored)) {
-		found = append(found, Password{path, key, isStored[key]})
+		found = append(found, SuspectedCredential{path, key, isStored[key]})
 	}
 	return found
 }
@@ -116,8 +120,8 @@ func (s storedConfigs) of(ctx context.Context, name string) packageConfig {
 	return s.read[name]
 }
 
-// credentialsOf returns the credentials that a deployment gives its functions. defined are the functions of its
-// package. Without them, it assumes containers.
+// credentialsOf returns the credentials that a deployment gives its functions. defined holds the functions of the
+// deployment's package. If defined is empty, all functions are assumed to be containers.
 func credentialsOf(d *model.Deployment, defined []model.FunctionDeploymentSpec) map[variable]bool {
 	found := map[variable]bool{}
 	addCredentials(found, d.Functions)
@@ -150,8 +154,9 @@ func addCredentials(found map[variable]bool, functions []model.FunctionDeploymen
 	}
 }
 
-// sampleFor returns the functions of a package without the containers that an override does not
-// name, except the first. The override adds the same keys to each of those, and there may be thousands.
+// sampleFor returns the functions of a package on which an override must be checked: those that it names, the
+// WebAssembly functions, and the first of the other containers. The override adds the same keys to all of those other
+// containers, and there may be thousands.
 func sampleFor(o *model.EnvOverride, functions []model.FunctionDeploymentSpec) (sample []model.FunctionDeploymentSpec) {
 	first := true
 	for i := range functions {
@@ -177,10 +182,11 @@ func isCredential(key, value string) bool {
 	return found != nil && !aboutWords.MatchString(found[1]) && !harmlessValue.MatchString(value)
 }
 
-// credentialStems has a part of each word of credentialWords.
+// credentialStems holds a substring of each word that credentialWords matches.
 var credentialStems = []string{"PASS", "SECRET", "TOKEN", "CREDENTIAL", "KEY"}
 
-// hasCredentialStem spares most keys the regular expressions, which cost more than the rest of a write.
+// hasCredentialStem is a quick pre-check that lets most keys skip the regular expressions, which cost more than the
+// rest of a write.
 func hasCredentialStem(key string) bool {
 	for i := range len(key) {
 		for _, stem := range credentialStems {

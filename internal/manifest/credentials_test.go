@@ -39,7 +39,7 @@ func TestCredentialsOfALargePackage(t *testing.T) { // not parallel: it counts t
 			}}})
 		}
 		return testing.AllocsPerRun(1, func() {
-			if got := s.Passwords(t.Context(), nil); len(got) != 2*n || got[0].Key != "PASSWORD" || got[1].Key != "TOKEN" {
+			if got := s.SuspectedCredentials(t.Context(), nil); len(got) != 2*n || got[0].Key != "PASSWORD" || got[1].Key != "TOKEN" {
 				t.Errorf("got %v, want PASSWORD and TOKEN for each deployment", got)
 			}
 		})

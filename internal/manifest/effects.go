@@ -9,10 +9,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Effects collects what writes to clusters cause, so that a thousand clusters take one line for each deployment. The
-// zero value is ready to use.
+// Effects collects the side effects of writes to cluster documents, such as deployments that are added to a cluster or
+// leave it. It groups them by deployment, so that a thousand clusters take one line for each deployment. The zero value
+// is ready to use.
 type Effects struct {
-	// comes and leaves hold the clusters of each deployment.
+	// comes and leaves map each deployment to the clusters that it is added to, and to those that it leaves.
 	comes, leaves map[string][]string
 	keepsObjects  map[string]bool
 	thawed        []string
@@ -34,8 +35,8 @@ func (e *Effects) Add(cluster string, effects model.ClusterEffects) {
 	}
 }
 
-// SomeLeave reports whether a deployment leaves a cluster.
-func (e *Effects) SomeLeave() bool { return len(e.leaves) > 0 }
+// AnyDeploymentLeaves reports whether any deployment leaves a cluster.
+func (e *Effects) AnyDeploymentLeaves() bool { return len(e.leaves) > 0 }
 
 // Lines returns the effects as sentences, which name every cluster. isStored is false for a dry run.
 func (e *Effects) Lines(isStored bool) (lines []string) {

@@ -6,11 +6,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Functions finds mistakes in the use of functions, across any number of documents. The platform
-// refuses to run a function that has neither an image nor a module, but a deployment may supply
-// what its package leaves unset. A function that a deployment names and its package doesn't define
-// is misspelled.
-type Functions struct {
+// FunctionChecker finds two kinds of mistakes across any number of documents. The first is a function that has neither
+// an image nor a module, which the platform refuses to run; a deployment may supply the code that its package leaves
+// unset. The second is a function that a deployment names but its package doesn't define, which is taken for a
+// misspelling.
+type FunctionChecker struct {
 	named namedFunctions
 	found []withoutCode
 	// given holds the functions for which a deployment supplies the code, as PACKAGE/FUNCTION.
@@ -26,7 +26,7 @@ type withoutCode struct {
 }
 
 // Add checks a document.
-func (e *Functions) Add(m model.Manifest) {
+func (e *FunctionChecker) Add(m model.Manifest) {
 	e.named.add(m)
 	if m.Package != nil {
 		one := withoutCode{kind: "package", name: m.Package.Name}
@@ -41,7 +41,7 @@ func (e *Functions) Add(m model.Manifest) {
 	}
 }
 
-func (e *Functions) deployment(m model.Manifest, i int) {
+func (e *FunctionChecker) deployment(m model.Manifest, i int) {
 	d := &m.Deployments[i]
 	for _, override := range d.EnvOverrides {
 		if hasCode(override.ProvisionConfig) {
@@ -66,13 +66,13 @@ func (e *Functions) deployment(m model.Manifest, i int) {
 	e.add(one)
 }
 
-func (e *Functions) add(one withoutCode) {
+func (e *FunctionChecker) add(one withoutCode) {
 	if len(one.functions) > 0 {
 		e.found = append(e.found, one)
 	}
 }
 
-func (e *Functions) give(pkg, function string) {
+func (e *FunctionChecker) give(pkg, function string) {
 	if e.given == nil {
 		e.given = map[string]bool{}
 	}
@@ -95,7 +95,7 @@ func hasCode(config *model.ProvisionConfig) bool {
 
 // Problems returns the problems in the documents. Functions with nothing to run give one problem
 // per package or deployment, with their names in the path.
-func (e *Functions) Problems() []model.Problem {
+func (e *FunctionChecker) Problems() []model.Problem {
 	problems := e.named.problems(e.named.defined)
 	for _, one := range e.found {
 		if left := e.left(one); len(left) > 0 {
@@ -106,7 +106,7 @@ func (e *Functions) Problems() []model.Problem {
 }
 
 // left returns the functions without code for which no deployment supplies any.
-func (e *Functions) left(one withoutCode) (left []string) {
+func (e *FunctionChecker) left(one withoutCode) (left []string) {
 	for _, function := range one.functions {
 		if one.kind != KindPackage || !e.given[one.name+"/"] && !e.given[one.name+"/"+function] {
 			left = append(left, function)

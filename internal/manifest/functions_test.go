@@ -36,7 +36,7 @@ func TestEmptyFunctions(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		var functions manifest.Functions
+		var functions manifest.FunctionChecker
 		for _, m := range documents {
 			functions.Add(m)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The kinds of mistakes in documents. Each begins a reason for --allow.
+// The kinds of likely mistakes in documents. A reason that is given to --allow begins with one of them.
 const (
 	MistakeField      = "field"
 	MistakeImage      = "image"
@@ -24,10 +24,10 @@ const (
 
 // UnknownField is a field of a document that its type does not have.
 type UnknownField struct {
-	// Where names the document, and Path the field in it.
+	// Where names the document, and Path is the field's path within it.
 	Where string `json:"where,omitempty"`
 	Path  string `json:"path"`
-	// Hint names the known field that is close to it, as model.FieldHint does, or is empty.
+	// Hint suggests a known field with a similar name (see model.FieldHint), or is empty.
 	Hint string `json:"hint,omitempty"`
 }
 
@@ -50,9 +50,9 @@ func UnknownFieldsOf[T any](paths []string) (fields []UnknownField) {
 	return fields
 }
 
-// Misspelt returns a mistake for each field that is close to a known one. The others are no mistakes, because newer
-// platforms add fields.
-func Misspelt(fields []UnknownField) (mistakes []model.Mistake) {
+// MisspelledFields returns a mistake for each unknown field whose name is similar to a known one. Other unknown fields
+// are not mistakes, because newer platforms add fields.
+func MisspelledFields(fields []UnknownField) (mistakes []model.Mistake) {
 	for _, f := range fields {
 		if f.Hint == "" {
 			continue
@@ -63,9 +63,9 @@ func Misspelt(fields []UnknownField) (mistakes []model.Mistake) {
 	return mistakes
 }
 
-// HasPlainFunctions reports whether all functions of a package have code and no password. It allocates nothing, so
-// that the write of such a package pays for no search for mistakes.
-func HasPlainFunctions(p *model.Package) bool {
+// HasNoFunctionMistakes reports whether all functions of a package have code, and none has a credential in its config.
+// It is a fast path without allocations, which lets the write of such a package skip the full search for mistakes.
+func HasNoFunctionMistakes(p *model.Package) bool {
 	for i := range p.Functions {
 		if !hasCode(p.Functions[i].ProvisionConfig) {
 			return false
@@ -79,9 +79,9 @@ func HasPlainFunctions(p *model.Package) bool {
 	return true
 }
 
-// Added returns the mistakes among the Problems and the StoredProblems that the stored documents do not have yet.
-// A document that can't be read counts as missing.
-func (e *Functions) Added(ctx context.Context, c Stored) []model.Mistake {
+// NewMistakes returns the mistakes that Problems and StoredProblems would report, except those that the stored
+// documents already have. A stored document that can't be read counts as missing.
+func (e *FunctionChecker) NewMistakes(ctx context.Context, c Stored) []model.Mistake {
 	var mistakes []model.Mistake
 	for _, one := range e.found {
 		stored := storedWithoutCode(ctx, c, one)
@@ -112,7 +112,8 @@ func storedWithoutCode(ctx context.Context, c Stored, of withoutCode) map[string
 	return without
 }
 
-// added returns the functions that deployments name in vain, unless the stored ones do that too.
+// added returns a mistake for each function that a deployment names but its package doesn't define, unless the stored
+// deployment already has that mistake.
 func (n *namedFunctions) added(ctx context.Context, c Stored) (mistakes []model.Mistake) {
 	stored := map[string]functionKeys{}
 	for _, one := range n.named {

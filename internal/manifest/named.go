@@ -22,11 +22,11 @@ type functionKeys map[string]*model.Function
 // namedFunction is a function that a deployment names.
 type namedFunction struct {
 	deployment, pkg, function string
-	// path is the location of the name in the deployment.
+	// path is the location of the function's key in the deployment's document.
 	path string
 	line int
-	// overridden is true for a name in env_overrides. Only that override is lost, and --strict has
-	// always accepted it, so it is not reported as a mistake.
+	// overridden is true if the function is named in env_overrides. A wrong name there only makes that override
+	// ineffective, and --strict has always accepted it, so it does not count as a mistake.
 	overridden bool
 	// bare is true if the deployment gives the function no Secret at all.
 	bare bool
@@ -64,8 +64,8 @@ func (n *namedFunctions) add(m model.Manifest) {
 
 func hasSecrets(f *model.Function) bool { return len(f.Secrets)+len(f.PullSecrets) > 0 }
 
-// isBare reports whether one of a deployment's own functions could have Secrets and gets none. After
-// a rollback that is intended.
+// isBare reports whether a container function that a deployment lists gets no Secrets, not even from an override. It is
+// false for a deployment that was rolled back, where that is intended.
 func isBare(d *model.Deployment, f model.FunctionDeploymentSpec) bool {
 	for _, override := range d.EnvOverrides {
 		if override.Apply([]model.FunctionDeploymentSpec{f})[0].HasSecrets() {
@@ -83,8 +83,8 @@ func keysOf(p *model.Package) functionKeys {
 	return keys
 }
 
-// problems reports the functions that their package does not define, and those that lose its Secrets.
-// It skips packages that are not in defined.
+// problems reports the functions that their package does not define, and those for which a deployment drops the Secrets
+// that the package gives them. It skips packages that are not in defined.
 func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Problem {
 	var problems []model.Problem
 	for _, one := range n.named {
@@ -104,7 +104,8 @@ func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Probl
 
 func (one namedFunction) where() string { return "deployment/" + one.deployment + ": " + one.path }
 
-// undefined says that the package lacks the function. After many earlier messages it omits the known functions.
+// undefined returns the message that the package lacks the function. earlier is the number of messages so far; from 10
+// on, the message no longer lists the known functions.
 func (one namedFunction) undefined(known functionKeys, earlier int) string {
 	const enough = 10
 	message := fmt.Sprintf("function %q is not defined in package %s", one.function, one.pkg)
@@ -116,7 +117,7 @@ func (one namedFunction) undefined(known functionKeys, earlier int) string {
 
 // StoredProblems returns the problems that involve stored packages that are not in the documents.
 // It skips packages that the caller may not read.
-func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Problem {
+func (e *FunctionChecker) StoredProblems(ctx context.Context, c Stored) []model.Problem {
 	stored := map[string]functionKeys{}
 	asked := map[string]bool{}
 	for _, one := range e.named.named {
@@ -131,7 +132,8 @@ func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Proble
 	return e.named.problems(stored)
 }
 
-// Misses reports whether the deployments name a function that p does not define, or drop its Secrets.
-func (e *Functions) Misses(p *model.Package) bool {
+// HasProblemsWith reports whether the deployments name a function that p does not define, or drop the Secrets of one of
+// p's functions.
+func (e *FunctionChecker) HasProblemsWith(p *model.Package) bool {
 	return len(e.named.problems(map[string]functionKeys{p.Name: keysOf(p)})) > 0
 }

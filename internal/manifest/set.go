@@ -9,48 +9,48 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Set holds the objects to apply, by kind, in the order in which they are stored.
+// Set holds the documents to apply, by kind, in the order in which they are stored.
 type Set struct {
-	Clusters    []model.Cluster
-	Packages    []model.Package
-	Deployments []model.Deployment
-	States      []model.RuntimeState
-	// Doubts are values that no cluster can run. Whether they are accepted depends on the stored
-	// state, see Unrunnable.
-	Doubts []Doubt
+	Clusters      []model.Cluster
+	Packages      []model.Package
+	Deployments   []model.Deployment
+	RuntimeStates []model.RuntimeState
+	// UnrunnableDocuments lists the documents with values that no cluster can run. Whether they are accepted depends on
+	// the stored state; see Unrunnable.
+	UnrunnableDocuments []UnrunnableDocument
 }
 
-// Doubt holds the values in a document that no cluster can run.
-type Doubt struct {
-	// Packages and Deployments name the objects in the document.
+// UnrunnableDocument describes a document with values that no cluster can run.
+type UnrunnableDocument struct {
+	// Packages and Deployments name the packages and deployments in the document.
 	Packages, Deployments []string
 	Problems              []model.Problem
 }
 
-// Stored reads the stored state, from a server or from the copy that a rehearsal starts with. A
-// missing object is an error with the code not_found.
+// Stored reads the stored state, either from a server or from the copy that a rehearsal (a simulated apply) starts
+// with. A missing document is an error with the code not_found.
 type Stored interface {
 	GetCluster(ctx context.Context, name string) (model.Cluster, error)
 	GetPackage(ctx context.Context, name string) (model.Package, error)
 	GetDeployment(ctx context.Context, key string) (model.Deployment, error)
 }
 
-// Add adds the objects in a document.
+// Add adds the package, deployments, clusters and runtime states of a manifest to the set.
 func (s *Set) Add(m model.Manifest) {
 	if m.Package != nil {
 		s.Packages = append(s.Packages, *m.Package)
 	}
 	s.Deployments = append(s.Deployments, m.Deployments...)
 	s.Clusters = append(s.Clusters, m.Clusters...)
-	s.States = append(s.States, m.RuntimeStates...)
+	s.RuntimeStates = append(s.RuntimeStates, m.RuntimeStates...)
 	if len(m.Unrunnable) > 0 {
-		s.Doubts = append(s.Doubts, DoubtOf(m))
+		s.UnrunnableDocuments = append(s.UnrunnableDocuments, UnrunnableDocumentOf(m))
 	}
 }
 
-// DoubtOf returns the values in a document that no cluster can run.
-func DoubtOf(m model.Manifest) Doubt {
-	d := Doubt{Problems: m.Unrunnable}
+// UnrunnableDocumentOf collects the values in a document that no cluster can run.
+func UnrunnableDocumentOf(m model.Manifest) UnrunnableDocument {
+	d := UnrunnableDocument{Problems: m.Unrunnable}
 	if m.Package != nil {
 		d.Packages = append(d.Packages, m.Package.Name)
 	}
@@ -62,7 +62,7 @@ func DoubtOf(m model.Manifest) Doubt {
 
 // Empty reports whether the set is empty.
 func (s *Set) Empty() bool {
-	return len(s.Clusters)+len(s.Packages)+len(s.Deployments)+len(s.States) == 0
+	return len(s.Clusters)+len(s.Packages)+len(s.Deployments)+len(s.RuntimeStates) == 0
 }
 
 // Each calls fn with kind and name of everything in the set, in its order.
@@ -76,22 +76,22 @@ func (s *Set) Each(fn func(kind, name string)) {
 	for i := range s.Deployments {
 		fn(KindDeployment, s.Deployments[i].Key)
 	}
-	for i := range s.States {
-		fn(KindRuntimeState, s.States[i].Key)
+	for i := range s.RuntimeStates {
+		fn(KindRuntimeState, s.RuntimeStates[i].Key)
 	}
 }
 
-// maxTwice is the number of repeats that Twice lists.
-const maxTwice = 100
+// maxDuplicates limits the number of problems that Duplicates returns.
+const maxDuplicates = 100
 
-// Twice reports objects that are described more than once, which is ambiguous. It lists only the
-// first repeats.
-func (s *Set) Twice() []model.Problem {
+// Duplicates reports documents that are described more than once, which is ambiguous. It returns at most maxDuplicates
+// problems.
+func (s *Set) Duplicates() []model.Problem {
 	var problems []model.Problem
 	seen := map[string]bool{}
 	s.Each(func(kind, name string) {
 		id := kind + "/" + name
-		if seen[id] && len(problems) < maxTwice {
+		if seen[id] && len(problems) < maxDuplicates {
 			problems = append(problems, model.Problem{Path: id, Message: "is described more than once"})
 		}
 		seen[id] = true
@@ -102,15 +102,15 @@ func (s *Set) Twice() []model.Problem {
 // Order puts each package after its dependencies in the set, and otherwise keeps the order. A
 // dependency cycle is an error.
 func (s *Set) Order() error {
-	ordered, err := Ordered(s.Packages)
+	ordered, err := InDependencyOrder(s.Packages)
 	if err == nil {
 		s.Packages = ordered
 	}
 	return err
 }
 
-// Ordered is Order for a list.
-func Ordered(packages []model.Package) ([]model.Package, error) {
+// InDependencyOrder returns the packages, each after its dependencies. It is Set.Order for a plain list.
+func InDependencyOrder(packages []model.Package) ([]model.Package, error) {
 	order, err := export.DependencyOrder(len(packages), func(i int) (string, []string) { return packages[i].Name, packages[i].Dependencies })
 	ordered := make([]model.Package, len(order))
 	for i, from := range order {
@@ -128,8 +128,8 @@ func (s *Set) PackagesByName() map[string]*model.Package {
 	return packages
 }
 
-// Members returns the set's deployments that are in a group of a package.
-func (s *Set) Members(pkg string) (members []model.Deployment) {
+// GroupMembers returns the set's deployments of the package pkg that belong to any group.
+func (s *Set) GroupMembers(pkg string) (members []model.Deployment) {
 	for i := range s.Deployments {
 		if d := &s.Deployments[i]; d.PackageName == pkg && d.Group() != "" {
 			members = append(members, *d)
@@ -138,19 +138,19 @@ func (s *Set) Members(pkg string) (members []model.Deployment) {
 	return members
 }
 
-// WithGroup returns the set's members of the group of d, or only d if that is in no group.
-func (s *Set) WithGroup(d model.Deployment) []model.Deployment {
+// SameGroupAs returns the set's deployments that are in the same group as d, or only d if d is in no group.
+func (s *Set) SameGroupAs(d model.Deployment) []model.Deployment {
 	if d.Group() == "" {
 		return []model.Deployment{d}
 	}
-	return slices.DeleteFunc(s.Members(d.PackageName), func(other model.Deployment) bool { return other.Group() != d.Group() })
+	return slices.DeleteFunc(s.GroupMembers(d.PackageName), func(other model.Deployment) bool { return other.Group() != d.Group() })
 }
 
 // Unrunnable returns the values that no cluster can run, except those that an earlier release
 // already accepted and stored.
 func (s *Set) Unrunnable(ctx context.Context, c Stored) ([]model.Problem, error) {
 	var added []model.Problem
-	for _, doubt := range s.Doubts {
+	for _, doubt := range s.UnrunnableDocuments {
 		var stored []model.Problem
 		for _, name := range doubt.Packages {
 			present, err := c.GetPackage(ctx, name)

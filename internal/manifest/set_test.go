@@ -14,7 +14,7 @@ import (
 func TestTwiceListsTheFirstRepeats(t *testing.T) {
 	t.Parallel()
 	set := manifest.Set{Packages: make([]model.Package, 1_000)}
-	if got := len(set.Twice()); got != 100 {
+	if got := len(set.Duplicates()); got != 100 {
 		t.Errorf("got %d problems, want 100", got)
 	}
 }

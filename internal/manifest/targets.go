@@ -10,11 +10,11 @@ import (
 // Targets are the valid names in target_envs: clusters and their environments.
 type Targets struct {
 	names []string
-	// isCluster has each of the names.
+	// isCluster has an entry for each name: true for a cluster, and false for an environment.
 	isCluster map[string]bool
 }
 
-// Add adds a cluster's names.
+// Add adds the name of a cluster, and the names of its environments.
 func (t *Targets) Add(cluster string, environments []string) {
 	if t.isCluster == nil {
 		t.isCluster = map[string]bool{}
@@ -37,9 +37,9 @@ func (t *Targets) Has(name string) bool {
 	return has
 }
 
-// Supplies reports whether these clusters may provide what a plan lacks that was made without them. unknown lists
-// the environments that the plan did not find.
-func (t *Targets) Supplies(unknown []string) bool {
+// MayFillShortfall reports whether these clusters may make up for what is missing in a plan that was made without them.
+// unknown lists the environments that the plan did not find.
+func (t *Targets) MayFillShortfall(unknown []string) bool {
 	return len(t.names) > 0 && (len(unknown) == 0 || slices.ContainsFunc(unknown, t.Has))
 }
 
@@ -65,9 +65,10 @@ func (t *Targets) Warning(wanted []string) string {
 // IsCluster reports whether a cluster has this name.
 func (t *Targets) IsCluster(name string) bool { return t.isCluster[name] }
 
-// UnusedNames returns a warning for each setting of a deployment that is made for a place that the
-// planner never looks up. The deployment can still be stored, because the cluster may be added later.
-func UnusedNames(d *model.Deployment, isCluster func(name string) bool) []string {
+// UnusedNameWarnings returns a warning for each setting of a deployment that has no effect, because it names an unknown
+// cluster or an environment that the deployment does not target. The deployment can still be stored, because the
+// cluster may be added later.
+func UnusedNameWarnings(d *model.Deployment, isCluster func(name string) bool) []string {
 	var warnings []string
 	check := func(field string, names []string, why string) {
 		if names = slices.DeleteFunc(names, isCluster); len(names) > 0 {

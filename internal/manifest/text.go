@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Text renders the encoded form of a document as YAML.
-func Text[T any](v T, encode func(T) ([]byte, error)) (string, error) {
+// YAMLText renders the encoded form of a document as YAML.
+func YAMLText[T any](v T, encode func(T) ([]byte, error)) (string, error) {
 	members, err := encode(v)
 	if err != nil {
 		return "", err
@@ -25,15 +25,16 @@ func DiffOf[T any](names [2]string, stored []byte, wanted T, parse func([]byte) 
 		if err != nil {
 			return "", fmt.Errorf("read %s: %w", names[0], err)
 		}
-		if before, err = Text(present, encode); err != nil {
+		if before, err = YAMLText(present, encode); err != nil {
 			return "", err
 		}
 	}
-	after, err := Text(wanted, encode)
+	after, err := YAMLText(wanted, encode)
 	return Diff(names[0], names[1], before, after), err
 }
 
-// EncodeCluster omits the cluster's manager and previous window, which the server decides.
+// EncodeCluster is like model.EncodeCluster, but omits the cluster's manager and previous window, which the server
+// sets.
 func EncodeCluster(c model.Cluster) ([]byte, error) {
 	c.ManagedBy, c.PreviousWindow = "", ""
 	return model.EncodeCluster(c)

@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// filepath.Clean and Join remove ".." as text. After a symbolic link to a directory, that gives another
-// file than the one that the system opens.
+// The functions here avoid filepath.Clean and Join on paths with "..", which those remove lexically. After a symbolic
+// link to a directory, that gives a different file than the one that the operating system would open.
 
-// In returns the path of name in a directory. It leaves every ".." to the system.
-func In(dir, name string) string {
+// Join returns the path of name in a directory. Unlike filepath.Join, it keeps every ".." for the operating system to
+// resolve.
+func Join(dir, name string) string {
 	path := name
 	if dir != "" {
 		path = strings.TrimSuffix(dir, string(filepath.Separator)) + string(filepath.Separator) + name
@@ -21,8 +22,8 @@ func In(dir, name string) string {
 	return filepath.Clean(path)
 }
 
-// Beside is In for the directory of a file.
-func Beside(file, name string) string {
+// Sibling returns the path of name in the directory that holds file. Like Join, it keeps every "..".
+func Sibling(file, name string) string {
 	dir, _ := filepath.Split(file)
-	return In(dir, name)
+	return Join(dir, name)
 }

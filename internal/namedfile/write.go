@@ -37,7 +37,8 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	}
 	part, err := writePart(target, perm, write)
 	if there != nil && errors.Is(err, fs.ErrPermission) {
-		// The file is writable, but its directory is not.
+		// The directory is not writable, but the existing file may be, so stage the new content in the temporary
+		// directory.
 		part, err = writePart(filepath.Join(os.TempDir(), filepath.Base(target)), perm, write)
 	}
 	if err != nil {
@@ -51,14 +52,15 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	if there == nil {
 		return errors.Join(err, os.Remove(part))
 	}
-	// The file has hard links or another owner, or is a mount point.
+	// The file can't be replaced by a rename, for example because it has hard links or another owner, or is a mount
+	// point. So copy the new content into it.
 	if err := copyInto(target, part); err != nil {
 		return fmt.Errorf("%w (the new content is in %s)", err, part)
 	}
 	return os.Remove(part)
 }
 
-// Bytes returns a write function for content that is already complete.
+// Bytes returns a function for Write or WriteNew that writes content.
 func Bytes(content []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		_, err := w.Write(content)
@@ -66,9 +68,9 @@ func Bytes(content []byte) func(io.Writer) error {
 	}
 }
 
-// Check reports why Write would fail for a path. Call it before long work whose result goes there.
-// It changes nothing.
-func Check(path string) error {
+// CheckWritable returns the error with which Write would fail for a path, or nil. Call it before long work whose result
+// goes to that path. It changes nothing.
+func CheckWritable(path string) error {
 	if there, err := os.Stat(path); err == nil && !there.Mode().IsRegular() && !there.IsDir() {
 		return nil // opening and closing a pipe would send EOF to its reader
 	}
@@ -89,7 +91,7 @@ func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error 
 	if err != nil {
 		return err
 	}
-	// Of several concurrent writers, only one gets the name.
+	// Create the file exclusively first, so that only one of several concurrent writers succeeds.
 	claim, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm) //nolint:gosec // the user names it
 	if err != nil {
 		return errors.Join(err, os.Remove(part))
@@ -100,8 +102,8 @@ func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error 
 	return nil
 }
 
-// isOpen reports whether a path refers to a file that a process has open. /dev/shm is an
-// ordinary directory.
+// isOpen reports whether a path is below /dev or /proc, such as /dev/stdout, and thus refers to a file that a process
+// has open. It excludes /dev/shm, which is an ordinary directory.
 func isOpen(path string) bool {
 	absolute, err := filepath.Abs(path)
 	return err == nil && !strings.HasPrefix(absolute, "/dev/shm/") && (strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/"))
@@ -119,7 +121,7 @@ func writeInto(path string, write func(io.Writer) error) error {
 // maxLinks is the maximum number of links to follow, as in the kernel.
 const maxLinks = 40
 
-// follow returns the target of a path, even if the target does not exist yet.
+// follow resolves a chain of symbolic links, and returns the final target even if that does not exist yet.
 func follow(path string) (string, error) {
 	for range maxLinks {
 		to, err := os.Readlink(path)
@@ -130,7 +132,7 @@ func follow(path string) (string, error) {
 			return "", err
 		}
 		if !filepath.IsAbs(to) {
-			to = Beside(path, to)
+			to = Sibling(path, to)
 		}
 		path = to
 	}

@@ -16,9 +16,9 @@ const (
 	auditHashRetry = time.Minute
 )
 
-// tellAuditHashes stores hashes of the audit log in the control plane, so that nobody can rewrite
+// recordAuditHashes stores hashes of the audit log in the control plane, so that nobody can rewrite
 // the log unnoticed.
-func (s *Service) tellAuditHashes(ctx context.Context) {
+func (s *Service) recordAuditHashes(ctx context.Context) {
 	next := time.NewTimer(auditHashRetry)
 	defer next.Stop()
 	for told := uint64(0); ; {
@@ -26,7 +26,7 @@ func (s *Service) tellAuditHashes(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case head = <-s.audit.Finished():
+		case head = <-s.audit.FinishedFiles():
 		case <-next.C:
 			head = s.audit.Head()
 		}

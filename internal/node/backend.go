@@ -20,24 +20,27 @@ type backend struct {
 	members func(ctx context.Context) ([]storage.Member, error)
 	// allUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
 	allUpgraded func() error
-	// peers is modules.Deps.Peers.
+	// peers returns the other nodes with which modules are exchanged, and whether this node is a voter. See
+	// modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
 	// otherNodes returns the ids of the other nodes. It must not block, and is nil if there can't be any.
 	otherNodes func() []string
-	// dialSites and acceptSites are Dial and Accept of sites.Deps.
+	// dialSites and acceptSites open and accept the connections that relay requests for sites between nodes. They are
+	// Dial and Accept of hub.Deps.
 	dialSites   func(ctx context.Context, node string) (net.Conn, error)
 	acceptSites func(conn net.Conn, key string) (net.Conn, error)
-	// admin manages the servers; it is nil if the driver has none. left is closed when this node
-	// has left the cluster and must stop.
+	// admin manages the control plane's membership; it is nil if the driver has no such API. left is closed when this
+	// node has left the cluster and must stop.
 	admin httpapi.ClusterAdmin
 	left  <-chan struct{}
 	// reconfigure applies reloadable settings; it is nil if the driver has none.
 	reconfigure func(config.Config)
-	// certificateWarning is nil if the driver has no certificate of ours.
+	// certificateWarning returns a warning if the driver's certificate for traffic between nodes expires soon. It is
+	// nil if the driver has no such certificate.
 	certificateWarning func() string
 	// handOver transfers leadership, if this node is the leader and another node can take over.
 	handOver func(ctx context.Context) error
-	// inspect forwards a question to another node; it is nil if the driver can't reach other nodes.
+	// inspect forwards a diagnostic request to another node; it is nil if the driver can't reach other nodes.
 	inspect func(ctx context.Context, node string, question []byte) ([]byte, error)
 	// close stops the driver; ctx limits only the optional, graceful steps. closing reports what
 	// close is waiting for; it is nil if closing is always quick.
@@ -48,7 +51,7 @@ type backend struct {
 	fault   func() error
 	// tempDir returns a directory for temporary files; nil means the system default.
 	tempDir func() (string, error)
-	// Addresses that other nodes use; empty if there are no other nodes.
+	// clusterAddr and gossipAddr are where other nodes reach this one. They are empty for drivers other than Raft.
 	clusterAddr, gossipAddr string
 }
 

@@ -17,16 +17,16 @@ import (
 // backupDestinations returns the configured places for backups.
 func backupDestinations(cfg config.Backup) (all []backup.Destination, _ error) {
 	if cfg.Directory != "" {
-		all = append(all, backup.Destination{Destination: destination.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
+		all = append(all, backup.Destination{Destination: destination.NewDirectory(cfg.Directory), SettingName: "backup.directory", Directory: cfg.Directory})
 	}
 	if cfg.S3.Endpoint != "" {
 		d, err := destination.NewS3(cfg.S3)
 		if err != nil {
 			return nil, fmt.Errorf("backup.s3: %w", err)
 		}
-		all = append(all, backup.Destination{Destination: d, Setting: "backup.s3"})
+		all = append(all, backup.Destination{Destination: d, SettingName: "backup.s3"})
 	}
-	backup.KeepApart(all)
+	backup.EnableProbes(all)
 	return all, nil
 }
 
@@ -45,7 +45,7 @@ func newBackups(cfg config.Config, to []backup.Destination, version, moduleURL s
 		RestoreIfEmpty: cfg.Backup.RestoreIfEmpty, LastBackupsFile: last,
 		Node: cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
 	}, statebackup.Deps{
-		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, Made: made,
+		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, OnBackupStored: made,
 	})
 }
 

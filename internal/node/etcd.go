@@ -79,9 +79,9 @@ func encrypted(e config.Etcd) bool {
 		slices.ContainsFunc(e.Endpoints, func(endpoint string) bool { return strings.HasPrefix(endpoint, "https://") })
 }
 
-// openEtcd returns a reason why outsiders may be able to write to the node's etcd, which gives them
+// etcdExposure returns a reason why outsiders may be able to write to the node's etcd, which gives them
 // full control. It returns "" if the settings show no such reason.
-func openEtcd(s config.Storage) string {
+func etcdExposure(s config.Storage) string {
 	elsewhere := func(endpoint string) bool {
 		_, address, found := strings.Cut(endpoint, "://")
 		if !found {
@@ -94,7 +94,7 @@ func openEtcd(s config.Storage) string {
 		return ""
 	case e.Username == "" && e.TLS.ClientCertPath == "":
 		return "the settings have neither a user nor a certificate for it"
-	case !encrypted(e) || e.InClear():
+	case !encrypted(e) || e.IsPlaintext():
 		return "the connection to it is not encrypted"
 	}
 	return ""
@@ -105,7 +105,7 @@ func openEtcd(s config.Storage) string {
 func etcdTLS(t config.TLS, logger *slog.Logger) (func() (*tls.Config, error), error) {
 	files := secretfile.NewTLS(secretfile.TLSConfig{
 		ServerName: t.ServerName, Insecure: t.Insecure,
-		CAFile: t.CACertPath, MustTrust: true, CertFile: t.ClientCertPath, KeyFile: t.ClientKeyPath,
+		CAFile: t.CACertPath, RequireCA: true, CertFile: t.ClientCertPath, KeyFile: t.ClientKeyPath,
 	}, logger.With("component", "etcd"))
 	settings := func() (*tls.Config, error) {
 		state, err := files.State()
@@ -124,7 +124,7 @@ type etcdPeers struct {
 	client *http.Client
 }
 
-// peerTimeout limits the request for another node's progress.
+// peerTimeout limits the request for another node's applied index and digest.
 const peerTimeout = time.Second
 
 // members returns the nodes that hold a lease. None of them is a voter: only etcd's servers vote.

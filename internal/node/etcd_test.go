@@ -101,7 +101,7 @@ func TestOpenEtcdWarns(t *testing.T) {
 			c.Auth.Mode, c.Storage.Type, c.Storage.Etcd.Endpoints = config.AuthEnforce, config.StorageEtcd, []string{"etcd-1:2379"}
 			test.change(&c)
 			var log strings.Builder
-			warnOfStrangers(c, slog.New(slog.NewTextHandler(&log, nil)))
+			warnOfOpenAccess(c, slog.New(slog.NewTextHandler(&log, nil)))
 			if got := log.String(); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 				t.Errorf("logged %q, want %q", got, test.want)
 			}

@@ -19,7 +19,7 @@ import (
 const (
 	// grantsInterval is how often the leader reads auth.grants_file.
 	grantsInterval = 10 * time.Second
-	// grantsSettle is how long new content must stay unchanged before it is used.
+	// grantsSettle is how long new content of the grants file must stay unchanged before it is used.
 	grantsSettle = time.Second
 )
 
@@ -78,7 +78,8 @@ func (s *Service) warnNoAdmin(ctx context.Context) {
 	}
 	held, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsAccess)
 	if err == nil && !held {
-		// Creating the first admin would prevent restoring the tokens of a backup.
+		// The message suggests a restore first, because a backup's tokens can no longer be restored once a first admin
+		// has been created.
 		s.logger.Warn("no admin exists yet, so every request is refused: restore a backup if there is one, or else make an admin, on this machine",
 			"restore", "oprc-pm cluster snapshot restore FILE --data-dir "+shell.Quote(s.cfg.Cluster.DataDir),
 			"make_admin", "oprc-pm access init --data-dir "+shell.Quote(s.cfg.Cluster.DataDir))
@@ -90,7 +91,7 @@ func (s *Service) applyGrants(ctx context.Context, term uint64, data []byte) err
 	if err != nil {
 		return err
 	}
-	return identity.Keep(ctx, s.backend.store, term, grants, tokens, time.Now())
+	return identity.ReconcileConfigured(ctx, s.backend.store, term, grants, tokens, time.Now())
 }
 
 // readGrants reads and checks the content of auth.grants_file.

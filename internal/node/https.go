@@ -12,10 +12,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// secureAPI is the TLS listener of the API, in addition to the plain one. It is nil without TLS.
+// secureAPI is the API's TLS listener, which exists in addition to the plain one. A nil *secureAPI means that TLS is
+// off.
 type secureAPI struct {
 	net.Listener
-	watched *pki.Watched
+	watched *pki.ExpiryMonitor
 }
 
 // openSecureAPI opens the port of server.https_addr, if that is set.
@@ -25,8 +26,8 @@ func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*
 	}
 	logger = logger.With("component", "http")
 	files := secretfile.NewTLS(secretfile.TLSConfig{
-		CertFile: c.Server.TLS.CertFile, KeyFile: c.Server.TLS.KeyFile, MustIdentify: true,
-		CAFile: c.Server.TLS.ClientCAFile, MustTrust: true,
+		CertFile: c.Server.TLS.CertFile, KeyFile: c.Server.TLS.KeyFile, RequireClientCert: true,
+		CAFile: c.Server.TLS.ClientCAFile, RequireCA: true,
 	}, logger)
 	if _, err := files.State(); err != nil {
 		return nil, config.Unusablef("server.tls: %w", err)
@@ -35,7 +36,7 @@ func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*
 	if err != nil {
 		return nil, fmt.Errorf("open the API: %w", config.ListenError("server.https_addr", err))
 	}
-	return &secureAPI{tls.NewListener(listener, files.Server()), &pki.Watched{Files: files, Use: pki.API, Logger: logger}}, nil
+	return &secureAPI{tls.NewListener(listener, files.Server()), &pki.ExpiryMonitor{Files: files, Use: pki.UseAPI, Logger: logger}}, nil
 }
 
 // addr returns the listening address, or "".

@@ -20,7 +20,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// inspect asks the node with the given id or name a question; "" means this node.
+// inspect sends a diagnostic request to the node with the given id or name, and returns the response. "" means this
+// node.
 func (s *Service) inspect(ctx context.Context, node string, question diagnosis.Question) ([]byte, error) {
 	if node == "" || node == s.cfg.Cluster.NodeName || node == s.backend.store.Status().NodeID {
 		return s.answer(ctx, question)
@@ -38,8 +39,7 @@ func (s *Service) inspect(ctx context.Context, node string, question diagnosis.Q
 	return s.backend.inspect(ctx, node, data)
 }
 
-// inspected answers a question that another node forwarded. That node has already authorized the
-// caller.
+// inspected serves a diagnostic request that another node has forwarded. That node has already authorized the caller.
 func (s *Service) inspected(ctx context.Context, data []byte) ([]byte, error) {
 	if !s.up.Load() {
 		return nil, model.Errorf(model.CodeUnavailable, "this node is starting")
@@ -52,12 +52,12 @@ func (s *Service) inspected(ctx context.Context, data []byte) ([]byte, error) {
 }
 
 func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]byte, error) {
-	switch question.About {
+	switch question.Topic {
 	case diagnosis.AboutLogLevel:
 		return s.changeLogLevel(question)
 	case diagnosis.AboutProfile:
 		var out strings.Builder
-		err := diagnosis.Profile(ctx, &out, question.Profile, question.For)
+		err := diagnosis.Profile(ctx, &out, question.Profile, question.Duration)
 		return []byte(out.String()), err
 	case diagnosis.AboutWebhooks:
 		return json.Marshal(s.webhooks.List())
@@ -74,21 +74,21 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 	case diagnosis.AboutVitals:
 		return json.Marshal(s.monitor.Vitals())
 	case diagnosis.AboutReport:
-		return diagnosis.Report(ctx, s.live.Load().Masker(), s.reportParts(question.For))
+		return diagnosis.Report(ctx, s.live.Load().Masker(), s.reportParts(question.Duration))
 	}
-	return nil, model.Errorf(model.CodeFailedPrecondition, "this node runs release %s, which does not know the question about %q", s.deps.Build.Version, question.About)
+	return nil, model.Errorf(model.CodeFailedPrecondition, "this node runs release %s, which does not know the question about %q", s.deps.Build.Version, question.Topic)
 }
 
 func (s *Service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 	answer := diagnosis.LogLevel{Node: s.cfg.Cluster.NodeName}
 	if question.Level == "" {
-		s.deps.Log.level.giveBack()
+		s.deps.Log.level.clearOverride()
 	} else {
 		level, err := levelOf(config.LogLevel(question.Level))
 		if err != nil {
 			return nil, model.Errorf(model.CodeInvalid, "%v", err)
 		}
-		answer.Until = new(s.deps.Log.level.borrow(level, question.For).UTC())
+		answer.Until = new(s.deps.Log.level.override(level, question.Duration).UTC())
 	}
 	answer.Level = strings.ToLower(s.deps.Log.level.Level().String())
 	// Log at the new level, so that the line is not filtered out.
@@ -96,8 +96,8 @@ func (s *Service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-// reportParts returns the files of a node's report. Metrics come first and last, so that time
-// passes between the two samples.
+// reportParts returns the files of a node's diagnostic report. Metrics are sampled at the start and near the end, so
+// that time passes between the two samples.
 func (s *Service) reportParts(span time.Duration) []diagnosis.Part {
 	cfg := s.Settings()
 	metrics := func(_ context.Context, w io.Writer) error { s.writeMetrics(w); return nil }
@@ -113,11 +113,11 @@ func (s *Service) reportParts(span time.Duration) []diagnosis.Part {
 		}},
 		{Name: "settings-given.txt", Write: func(_ context.Context, w io.Writer) error { return given(w, cfg) }},
 		{Name: "events.jsonl", Write: s.writeEvents},
-		{Name: "machine.txt", Write: diagnosis.Machine},
-		{Name: "goroutines.txt", Write: diagnosis.Goroutines},
+		{Name: "machine.txt", Write: diagnosis.WriteMachineInfo},
+		{Name: "goroutines.txt", Write: diagnosis.WriteGoroutines},
 	}
 	if _, err := os.Stat(cfg.Cluster.DataDir); err == nil {
-		parts = append(parts, diagnosis.Part{Name: "data-dir.txt", Write: diagnosis.Files(cfg.Cluster.DataDir)})
+		parts = append(parts, diagnosis.Part{Name: "data-dir.txt", Write: diagnosis.FileListing(cfg.Cluster.DataDir)})
 	}
 	for _, name := range []string{"cpu", "heap", "allocs", "mutex", "block"} {
 		parts = append(parts, diagnosis.Part{Name: name + ".pprof", Write: func(ctx context.Context, w io.Writer) error {
@@ -135,7 +135,7 @@ func (s *Service) reportParts(span time.Duration) []diagnosis.Part {
 const reportedEvents = 1000
 
 func (s *Service) writeEvents(ctx context.Context, w io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, describePatience)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	events, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) ([]model.Event, error) {
 		return storage.DecodeEvents(r, storage.EventQuery{NewestFirst: true, Limit: reportedEvents})
@@ -152,7 +152,7 @@ func (s *Service) writeEvents(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// given writes the source of each setting that is not a default.
+// given writes, for each setting that does not have its default, where the value came from.
 func given(w io.Writer, cfg config.Config) error {
 	for _, key := range slices.Sorted(maps.Keys(cfg.Sources)) {
 		if _, err := fmt.Fprintf(w, "%s: %s\n", key, cfg.Sources[key]); err != nil {
@@ -162,37 +162,37 @@ func given(w io.Writer, cfg config.Config) error {
 	return nil
 }
 
-// nodeReport is node.json of a report.
+// nodeReport is the content of node.json in a diagnostic report.
 type nodeReport struct {
 	diagnosis.Build
-	Name      string         `json:"name"`
-	At        time.Time      `json:"at"`
-	Started   time.Time      `json:"started"`
-	PID       int            `json:"pid"`
-	LogLevel  string         `json:"log_level"`
-	HTTPAddr  string         `json:"http_addr"`
-	Store     storage.Status `json:"store"`
-	Disk      *datadir.Space `json:"disk,omitempty"`
-	Processor int            `json:"processors"`
-	// Members and Health are this node's view of all nodes; Trouble is what it could not find out.
+	Name     string         `json:"name"`
+	At       time.Time      `json:"at"`
+	Started  time.Time      `json:"started"`
+	PID      int            `json:"pid"`
+	LogLevel string         `json:"log_level"`
+	HTTPAddr string         `json:"http_addr"`
+	Store    storage.Status `json:"store"`
+	Disk     *datadir.Space `json:"disk,omitempty"`
+	NumCPU   int            `json:"processors"`
+	// Members and Health are this node's view of all nodes. Errors says why parts of that view are missing.
 	Members []storage.Member      `json:"members"`
 	Health  *storage.ClusterState `json:"health,omitempty"`
-	Trouble []string              `json:"trouble,omitempty"`
+	Errors  []string              `json:"trouble,omitempty"`
 }
 
-// describePatience is how long a report waits for data from other nodes.
-const describePatience = 5 * time.Second
+// reportTimeout is how long a report waits for data from other nodes.
+const reportTimeout = 5 * time.Second
 
 func (s *Service) describe(ctx context.Context, w io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, describePatience)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	report := nodeReport{
 		Build: s.deps.Build, Name: s.cfg.Cluster.NodeName, At: time.Now().UTC(), Started: s.begun.UTC(), PID: os.Getpid(),
-		LogLevel: s.deps.Log.level.Level().String(), HTTPAddr: s.advertised, Store: s.backend.store.Status(), Processor: runtime.NumCPU(),
+		LogLevel: s.deps.Log.level.Level().String(), HTTPAddr: s.advertised, Store: s.backend.store.Status(), NumCPU: runtime.NumCPU(),
 	}
 	note := func(err error) {
 		if err != nil {
-			report.Trouble = append(report.Trouble, err.Error())
+			report.Errors = append(report.Errors, err.Error())
 		}
 	}
 	var err error

@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// lockMargin is added to the shutdown timeout when a node waits for its previous process. A
-	// process that was asked to stop has exited by then; one that still runs is not a predecessor.
+	// lockMargin is added to the shutdown timeout when a node waits for its previous process to release the data
+	// directory. A process that was asked to stop has exited by then, so one that still runs is not going to stop.
 	lockMargin = 5 * time.Second
-	// portMargin is how long a port may stay in use after the data directory is free. A killed
-	// process releases one after the other.
+	// portMargin is how long a port may stay in use after the data directory is free. A killed process releases the
+	// directory's lock and the port one after the other.
 	portMargin = 300 * time.Millisecond
-	// portInterval is how often a port is tried.
+	// portInterval is the time between two attempts to open a port that is in use.
 	portInterval = 20 * time.Millisecond
 )
 
-// Network opens ports and connections. Tests in synthetic time have one in memory, because their
-// clock stands still while a goroutine waits for a socket.
+// Network opens ports and connections. Tests in synthetic time use an in-memory Network, because their clock stands
+// still while a goroutine waits for a real socket.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
@@ -37,7 +37,8 @@ func awaitAPI(ctx context.Context, network Network, c config.Config, logger *slo
 	return awaitPort(ctx, c, logger, func() (net.Listener, error) { return listenAPI(ctx, network, c.Server, logger) })
 }
 
-// awaitPort is awaitAPI for any port of the API.
+// awaitPort calls listen, and retries while the port is in use and the node's previous process still holds the data
+// directory.
 func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen func() (net.Listener, error)) (net.Listener, error) {
 	listener, err := listen()
 	begun := time.Now()

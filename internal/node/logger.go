@@ -9,11 +9,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 )
 
-// Log is a log whose level can change, and whose last lines are kept.
+// Log is a node's logger. Its level can change at run time, and it keeps its last lines for diagnostic reports.
 type Log struct {
 	*slog.Logger
 	level *logLevel
-	lines *diagnosis.Lines
+	lines *diagnosis.LogBuffer
 }
 
 // NewLog creates the configured logger.
@@ -23,8 +23,8 @@ func NewLog(w io.Writer, o config.Observability) (*Log, error) {
 		return nil, err
 	}
 	level := &logLevel{}
-	level.settle(begun)
-	lines := diagnosis.KeepLines(w)
+	level.setConfigured(begun)
+	lines := diagnosis.NewLogBuffer(w)
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: MaskAttr}
 	var handler slog.Handler = slog.NewTextHandler(lines, options)
 	if o.LogFormat == config.LogJSON {

@@ -13,11 +13,11 @@ type logLevel struct {
 	slog.LevelVar
 
 	mu sync.Mutex // guards the fields below, and changes of the level
-	// settled is the configured level.
-	settled slog.Level
-	// back ends the override; it is nil if there is none. turn counts the overrides.
-	back *time.Timer
-	turn int
+	// configured is the configured level.
+	configured slog.Level
+	// expiry is the timer that ends the override; it is nil if there is no override. generation counts the overrides.
+	expiry     *time.Timer
+	generation int
 }
 
 // levelOf parses a level from the validated settings.
@@ -29,46 +29,46 @@ func levelOf(level config.LogLevel) (slog.Level, error) {
 	return l, nil
 }
 
-// settle sets the configured level, which applies unless an override is active.
-func (l *logLevel) settle(level slog.Level) {
+// setConfigured sets the configured level, which applies unless an override is active.
+func (l *logLevel) setConfigured(level slog.Level) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.settled = level
-	if l.back == nil {
+	l.configured = level
+	if l.expiry == nil {
 		l.Set(level)
 	}
 }
 
-// borrow overrides the level temporarily, and returns when the override expires.
-func (l *logLevel) borrow(level slog.Level, span time.Duration) time.Time {
+// override overrides the level temporarily, and returns when the override expires.
+func (l *logLevel) override(level slog.Level, span time.Duration) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.back != nil {
-		l.back.Stop()
+	if l.expiry != nil {
+		l.expiry.Stop()
 	}
-	l.turn++
-	turn := l.turn
-	l.back = time.AfterFunc(span, func() { l.end(turn) })
+	l.generation++
+	turn := l.generation
+	l.expiry = time.AfterFunc(span, func() { l.end(turn) })
 	l.Set(level)
 	return time.Now().Add(span)
 }
 
-// giveBack ends the override and restores the configured level.
-func (l *logLevel) giveBack() {
+// clearOverride ends the override and restores the configured level.
+func (l *logLevel) clearOverride() {
 	l.mu.Lock()
-	turn := l.turn
+	turn := l.generation
 	l.mu.Unlock()
 	l.end(turn)
 }
 
-// end is giveBack, unless a newer override was set after turn.
+// end ends the override whose generation is turn. It does nothing if a newer override has replaced that one.
 func (l *logLevel) end(turn int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.back == nil || turn != l.turn {
+	if l.expiry == nil || turn != l.generation {
 		return
 	}
-	l.back.Stop()
-	l.back = nil
-	l.Set(l.settled)
+	l.expiry.Stop()
+	l.expiry = nil
+	l.Set(l.configured)
 }

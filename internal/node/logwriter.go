@@ -11,8 +11,8 @@ import (
 const (
 	// logLines limits the number of queued lines.
 	logLines = 8192
-	// logPatience is how long the program waits at exit for queued lines.
-	logPatience = 2 * time.Second
+	// logFlushTimeout is how long the program waits at exit for the queued lines to be written.
+	logFlushTimeout = 2 * time.Second
 )
 
 // LogWriter queues log lines and writes them from its own goroutine, so that nothing blocks on the
@@ -22,8 +22,8 @@ type LogWriter struct {
 	out     io.Writer
 	lines   chan []byte
 	dropped atomic.Uint64
-	// tell logs the number of dropped lines, directly to out.
-	tell func(count uint64)
+	// reportDropped logs the number of dropped lines, directly to out.
+	reportDropped func(count uint64)
 
 	closeOnce  sync.Once
 	stop, done chan struct{}
@@ -32,7 +32,7 @@ type LogWriter struct {
 // NewLogWriter starts the writer; Close stops it.
 func NewLogWriter(out io.Writer) *LogWriter {
 	w := &LogWriter{out: out, lines: make(chan []byte, logLines), stop: make(chan struct{}), done: make(chan struct{})}
-	w.tell = func(count uint64) {
+	w.reportDropped = func(count uint64) {
 		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because the output was blocked", "count", count)
 	}
 	go w.run()
@@ -77,7 +77,7 @@ func (w *LogWriter) write(line []byte, told uint64) uint64 {
 	_, _ = w.out.Write(line)
 	dropped := w.dropped.Load()
 	if dropped > told {
-		w.tell(dropped - told)
+		w.reportDropped(dropped - told)
 	}
 	return dropped
 }
@@ -86,7 +86,7 @@ func (w *LogWriter) write(line []byte, told uint64) uint64 {
 // goroutine lives until the program exits.
 func (w *LogWriter) Close() {
 	w.closeOnce.Do(func() { close(w.stop) })
-	timer := time.NewTimer(logPatience)
+	timer := time.NewTimer(logFlushTimeout)
 	defer timer.Stop()
 	select {
 	case <-w.done:

@@ -19,12 +19,12 @@ const fullPercent = 80
 func (s *Service) exposeModules(set *metrics.Set) {
 	set.NewGauge("oprc_modules_bytes", func() float64 { return float64(s.moduleBytes.Load()) })
 	set.NewGauge("oprc_modules_limit_bytes", func() float64 { return float64(s.cfg.Scripts.ArtifactMaxBytes) })
-	set.NewGauge("oprc_modules_missing", func() float64 { return float64(len(s.modules.Lacking())) })
+	set.NewGauge("oprc_modules_missing", func() float64 { return float64(len(s.modules.MissingIDs())) })
 }
 
-// lackWarning says which needed modules this node lacks, or returns "".
-func (s *Service) lackWarning() string {
-	ids := s.modules.Lacking()
+// missingModulesWarning returns a warning if this node lacks modules that deployments need, and otherwise "".
+func (s *Service) missingModulesWarning() string {
+	ids := s.modules.MissingIDs()
 	if len(ids) == 0 {
 		return ""
 	}
@@ -32,8 +32,8 @@ func (s *Service) lackWarning() string {
 		model.Counted(len(ids), "module"), ids[0])
 }
 
-// roomWarning says that the room for modules is nearly full, or returns "".
-func (s *Service) roomWarning() string {
+// moduleSpaceWarning returns a warning if the space for modules is nearly used up, and otherwise "".
+func (s *Service) moduleSpaceWarning() string {
 	used, limit := s.moduleBytes.Load(), int64(s.cfg.Scripts.ArtifactMaxBytes)
 	if used == 0 || used < limit/100*fullPercent {
 		return ""
@@ -41,10 +41,10 @@ func (s *Service) roomWarning() string {
 	return fmt.Sprintf("its modules take %d of the %d bytes that scripts.artifact_max_bytes allows; raise that setting, or run oprc-pm cluster prune-modules", used, limit)
 }
 
-// pruneModules removes this node's modules that nothing names. The read is linearizable, because a node
+// pruneModules removes this node's modules that no stored document refers to. The read is linearizable, because a node
 // that is behind would remove the module of a new document.
 func (s *Service) pruneModules(ctx context.Context, dryRun bool) ([]byte, error) {
-	names, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Linearizable}, modules.Read)
+	names, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Linearizable}, modules.ReadReferences)
 	if err != nil {
 		return nil, err
 	}

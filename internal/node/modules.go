@@ -22,34 +22,35 @@ const earlierArtifactDir = "/data/wasm-modules"
 
 // modulesConfig returns where a node stores modules. earlierDir is earlierArtifactDir.
 func modulesConfig(c config.Config, earlierDir string) modules.Config {
-	cfg := modules.Config{Folder: modules.Below(c.Scripts.ArtifactDir), MaxBytes: int64(c.Scripts.ArtifactMaxBytes)}
+	cfg := modules.Config{Folder: modules.FolderUnder(c.Scripts.ArtifactDir), MaxBytes: int64(c.Scripts.ArtifactMaxBytes)}
 	if c.Scripts.ArtifactDir != "" {
 		return cfg
 	}
-	folder, earlier := modules.Below(c.Cluster.DataDir), modules.Below(earlierDir)
+	folder, earlier := modules.FolderUnder(c.Cluster.DataDir), modules.FolderUnder(earlierDir)
 	// Only Raft needs a data directory that lasts. Other nodes may have their volume at the earlier
 	// default.
 	if _, err := os.Stat(earlierDir); err == nil && c.Storage.Type != config.StorageRaft {
 		folder, earlier = earlier, folder
 	}
-	cfg.Folder, cfg.Earlier = folder, []modules.Folder{earlier}
+	cfg.Folder, cfg.ReadOnlyFolders = folder, []modules.Folder{earlier}
 	return cfg
 }
 
-// newModules returns the node's modules. It may be called before the backend is open.
+// newModules creates the node's store of WebAssembly modules. It may be called before the backend is open.
 func (s *Service) newModules() *modules.Store {
 	cfg := modulesConfig(s.cfg, earlierArtifactDir)
 	cfg.BaseURL = artifactBase(s.cfg, s.advertised)
 	return modules.New(cfg, modules.Deps{
-		Peers:  func() ([]modules.Peer, bool) { return s.backend.peers() },
-		Spare:  func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
-		Logger: s.logger.With("component", "modules"),
+		Peers:      func() ([]modules.Peer, bool) { return s.backend.peers() },
+		SpareBytes: func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+		Logger:     s.logger.With("component", "modules"),
 	})
 }
 
-// checkModuleURLs returns an error if documents should not name modules by this node's URLs yet.
+// checkModuleURLs returns an error if it is not safe to put this node's module URLs into documents, for example because
+// each node would give a module a different URL.
 func (s *Service) checkModuleURLs() error {
-	if s.cfg.Scripts.ArtifactBaseURL == "" && !s.modules.Alone() {
+	if s.cfg.Scripts.ArtifactBaseURL == "" && !s.modules.HasNoPeers() {
 		return model.Errorf(model.CodeFailedPrecondition, "each node would give the module another URL, and a changed URL ends the data grid: "+
 			"set scripts.artifact_base_url on all nodes, to an address at which data grids reach them")
 	}
@@ -66,8 +67,8 @@ func raftPeers(node *cluster.Node) ([]modules.Peer, bool) {
 	return peers, voter
 }
 
-// etcdModulePeers returns the other nodes over an etcd. They have no votes and no port for each
-// other, so a module is stored once this node has it.
+// etcdModulePeers returns the other nodes that share this node's etcd. They are not voters and have no cluster port, so
+// a module counts as stored as soon as this node has it.
 func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
 	nodes, _ := store.Nodes()
 	own := store.Status().NodeID
@@ -81,7 +82,7 @@ func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
 	return peers, true
 }
 
-// downloadTimeout limits the fetch of a module from a node that cannot be dialed for modules.
+// downloadTimeout limits the download of a module from a node that does not serve modules on the cluster port.
 const downloadTimeout = 30 * time.Second
 
 // download fetches a module from the API of another node.

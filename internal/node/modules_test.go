@@ -20,7 +20,7 @@ import (
 func TestModulesFolder(t *testing.T) {
 	t.Parallel()
 	earlier, data, given := t.TempDir(), t.TempDir(), t.TempDir()
-	id, err := modules.Below(earlier).Keep([]byte("module"))
+	id, err := modules.FolderUnder(earlier).PutBytes([]byte("module"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestModulesFolder(t *testing.T) {
 		cfg := config.DefaultConfig()
 		cfg.Storage.Type, cfg.Cluster.DataDir, cfg.Scripts.ArtifactDir = c.storage, data, c.setting
 		got := modulesConfig(cfg, c.earlier)
-		if finds := modules.New(got, modules.Deps{}).Stored(t.Context(), id); got.Folder != modules.Below(c.want) || finds != c.finds {
+		if finds := modules.New(got, modules.Deps{}).MajorityHas(t.Context(), id); got.Folder != modules.FolderUnder(c.want) || finds != c.finds {
 			t.Errorf("%s: got %v, %t, want %s, %t", name, got.Folder, finds, c.want, c.finds)
 		}
 	}

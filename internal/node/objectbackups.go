@@ -23,8 +23,8 @@ import (
 func (s *Service) newArchive(destinations []backup.Destination) *backup.Archive {
 	archive := &backup.Archive{
 		Destinations: destinations, Store: s.backend.store, TempDir: s.backend.tempDir, Logger: s.logger.With("component", "backup"),
-		Spare:     func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
-		Published: publications.At, ProbeEvery: s.Settings().CRM.HealthCheckInterval,
+		SpareBytes:      func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+		PublicationsFor: publications.WantedAt, HealthCheckInterval: s.Settings().CRM.HealthCheckInterval,
 	}
 	if archive.TempDir == nil {
 		archive.TempDir = func() (string, error) { return os.TempDir(), nil }
@@ -32,10 +32,10 @@ func (s *Service) newArchive(destinations []backup.Destination) *backup.Archive 
 	return archive
 }
 
-// newSharing sets up the search for the other nodes at the destination. wake is told of each deployment that may have
-// waited for them.
-func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *backup.Sharing {
-	return &backup.Sharing{
+// newSharing sets up the check that all nodes share the same backup destination. Once they are found to, wake is called
+// for each deployment with a volume, whose default backups may have waited for that.
+func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *backup.SharedDestinationCheck {
+	return &backup.SharedDestinationCheck{
 		Archive: archive,
 		Nodes: func() (string, []string) {
 			if s.backend.otherNodes == nil {
@@ -43,7 +43,7 @@ func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *ba
 			}
 			return s.backend.store.Status().NodeID, s.backend.otherNodes()
 		},
-		Shared: func(ctx context.Context) {
+		OnShared: func(ctx context.Context) {
 			_, err := s.backend.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 				return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(key, document []byte) (bool, error) {
 					if storage.HasVolumeClaim(document) {
@@ -62,15 +62,15 @@ func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *ba
 // newScheduler connects the scheduled backups of objects with the data grids and with the dispatcher.
 func (s *Service) newScheduler(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *backup.Scheduler {
 	return backup.NewScheduler(backup.Deps{
-		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
-		Changes: s.grids.ReadChanges, Written: orchestrator.Monitor().Written, Offline: offlineIn(inv), Made: s.noteObjectBackup,
+		Archive: archive, Export: s.grids.ExportScheduled, OnReportChanged: orchestrator.QueueReconcile, Metrics: set,
+		ReadChanges: s.grids.ReadChanges, WriteMarker: orchestrator.Monitor().WriteMarker, IsOffline: offlineIn(inv), OnBackupStored: s.noteObjectBackup,
 	})
 }
 
-// newRestorer connects the restores of objects with the clusters, the links of sites and the dispatcher.
+// newRestorer connects the restores of objects with the clusters, their data grids and the dispatcher.
 func (s *Service) newRestorer(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *restore.Restorer {
 	return &restore.Restorer{
-		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), Grids: s.grids, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
+		Archive: archive, Clusters: clusters, IsOffline: offlineIn(inv), Grids: s.grids, OnChange: orchestrator.QueueReconcile, OnBackup: s.noteObjectBackup,
 	}
 }
 
@@ -81,9 +81,9 @@ func offlineIn(inv *inventory.Inventory) func(cluster string) bool {
 	}
 }
 
-// noteObjectBackup records a backup that the leader has made by itself.
+// noteObjectBackup writes an audit record for a backup of objects that the leader has made automatically.
 func (s *Service) noteObjectBackup(key string, b model.ObjectBackup) {
 	if s.audit != nil {
-		s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: key + "/" + b.ID, Objects: &b.Objects})
+		s.audit.Append(audit.Record{Event: audit.Backup, Principal: "node", Name: key + "/" + b.ID, Objects: &b.Objects})
 	}
 }

@@ -11,9 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// listenOwner creates the socket that gives the owner of the data directory admin rights. If that
-// fails and the socket is not needed, the node starts without it. The listener is nil if there is
-// no socket.
+// listenOwner creates the Unix socket that gives the owner of the data directory admin rights. If that fails while
+// access control is neither enforced nor observed, the node starts without the socket, and the listener is nil.
 func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 	dir, needed := c.Cluster.DataDir, c.Auth.Mode == config.AuthObserve || c.Auth.Mode == config.AuthEnforce
 	if _, err := os.Stat(dir); err != nil && !needed {
@@ -34,11 +33,11 @@ func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 	return nil, nil
 }
 
-// warnOfStrangers warns if anyone who reaches the API has full access or, if the API is protected,
-// anyone who reaches etcd.
-func warnOfStrangers(c config.Config, logger *slog.Logger) {
-	if c.Auth.Mode.RefusesStrangers() {
-		if why := openEtcd(c.Storage); why != "" {
+// warnOfOpenAccess logs a warning if anyone who reaches the API has full access. If the API is protected, it warns if
+// anyone who reaches etcd may have full access.
+func warnOfOpenAccess(c config.Config, logger *slog.Logger) {
+	if c.Auth.Mode.RequiresRemoteCredentials() {
+		if why := etcdExposure(c.Storage); why != "" {
 			logger.Warn("anyone who reaches etcd may be able to do everything", "why", why, "endpoints", c.Storage.Etcd.Endpoints)
 		}
 		return

@@ -15,8 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// probesPort is the port set by observability.metrics_port. It never keeps a node from starting,
-// because an environment may set it for another program, or for several nodes on one machine.
+// probesPort serves metrics and health probes on observability.metrics_port. A failure to open it never keeps a node
+// from starting, because the environment variable for that port may be meant for another program, or be shared by
+// several nodes on one machine.
 type probesPort struct {
 	server *httpapi.Probes
 	stop   context.CancelFunc
@@ -26,8 +27,8 @@ type probesPort struct {
 const (
 	// probesInterval is how often to retry a port that is in use.
 	probesInterval = time.Second
-	// probesPatience is how long shutdown waits for requests in progress.
-	probesPatience = time.Second
+	// probesShutdownTimeout is how long shutdown waits for requests in progress.
+	probesShutdownTimeout = time.Second
 )
 
 // openProbes opens the port, or keeps retrying. It returns nil if there is no port to open.
@@ -83,7 +84,7 @@ func (p *probesPort) close() {
 	}
 	p.stop()
 	p.work.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), probesPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), probesShutdownTimeout)
 	defer cancel()
 	_ = p.server.Shutdown(ctx) // remaining clients are cut off when the process exits
 }

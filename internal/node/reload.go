@@ -53,7 +53,7 @@ func (r *Reloader) Reload() {
 	if quieter {
 		tell() // before the new level could filter the line out
 	}
-	r.log.level.settle(level)
+	r.log.level.setConfigured(level)
 	if !quieter {
 		tell()
 	}

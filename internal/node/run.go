@@ -13,8 +13,8 @@ import (
 // ErrFault is part of the error that Run returns if the node could not continue.
 var ErrFault = errors.New("the node was stopped by a fault")
 
-// Run announces the node, calls ready, waits until the node must stop, and stops it. An error from
-// ready also stops the node.
+// Run logs that the node is up, calls ready, waits until the node must stop, and stops it. An error from ready also
+// stops the node.
 func (s *Service) Run(ctx context.Context, ready func() error) error {
 	at := s.Addresses()
 	s.logger.Info("node is up", slog.String("http_addr", s.apiAddr.String()), slog.String("advertised_http_addr", at.HTTPAddr),

@@ -45,15 +45,15 @@ import (
 type Deps struct {
 	Log   *Log
 	Build diagnosis.Build
-	// Rehearse plays a rehearsal outside the node's process. It gets the settings in effect, and a
-	// function that writes a backup of the node's state.
+	// Rehearse runs a rehearsal, which simulates a change on a copy of the state, outside the node's process. It gets
+	// the settings in effect, and a function that writes a backup of the node's state.
 	Rehearse func(ctx context.Context, r httpapi.Rehearsal, cfg config.Config, backup func(io.Writer) error) ([]byte, error)
-	// Network carries the plain port of the API and the calls to clusters. If it is nil, they use
-	// the machine's network, as all other ports and calls do.
+	// Network is used for the API's plain HTTP port and for the calls to clusters. If it is nil, they use the machine's
+	// network, as all other ports and calls do.
 	Network Network
-	// OwnSites are the clusters whose agents start with the node, in its process. The leader's work waits a moment for
-	// them, or else a backup or a check that is due would fail with a Warning.
-	OwnSites []string
+	// InProcessSites lists the clusters whose agents run in the node's own process. A new leader briefly waits for them
+	// to connect, because a backup or a check that is due would otherwise fail with a Warning.
+	InProcessSites []string
 }
 
 // Service is a running node: the store, the leader's work and the API. Start starts it, and Run
@@ -64,7 +64,7 @@ type Service struct {
 	live   atomic.Pointer[config.Config]
 	logger *slog.Logger
 	deps   Deps
-	// up is true once all components below exist and can serve questions from other nodes.
+	// up is true once all components below exist and can serve requests from other nodes.
 	up            atomic.Bool
 	begun         time.Time
 	writeMetrics  func(io.Writer)
@@ -76,16 +76,16 @@ type Service struct {
 	grids         *grids.Service
 	objectBackups *backup.Scheduler
 	restorer      *restore.Restorer
-	courier       *publications.Courier
+	distributor   *publications.Distributor
 	webhooks      *webhooks.Manager
 	trends        *trend.Recorder
 	api           *httpapi.Server
 	secure        *secureAPI
 	modules       *modules.Store
-	// moduleBytes is the size of the modules at the last look.
+	// moduleBytes is the total size of this node's modules when they were last measured.
 	moduleBytes atomic.Int64
 	modulePort  modulePort
-	// probes is the port for metrics and probes; nil: there is none.
+	// probes is the port for metrics and probes, or nil if there is none.
 	probes *probesPort
 	// audit records who did what; it is nil if auditing is off.
 	audit *audit.Log
@@ -95,7 +95,7 @@ type Service struct {
 	apiAddr    net.Addr
 	advertised string
 
-	// work cancels the leader's work and the updates of the cluster view.
+	// work cancels the background work: the leader's loops, and the updates of this node's view of the clusters.
 	work     context.CancelFunc
 	working  sync.WaitGroup
 	serving  sync.WaitGroup
@@ -182,7 +182,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	if err != nil {
 		return err
 	}
-	s.hub, crmCfg.Defaults.Sites = sites, &crm.Sites{Tunnels: sites, OwnModule: s.ownModule, AgentImage: s.agentImage}
+	s.hub, crmCfg.Defaults.Sites = sites, &crm.SiteAccess{Tunnels: sites, StoredModuleID: s.ownModule, AgentImage: s.agentImage}
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)
@@ -195,25 +195,25 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.backups = newBackups(s.cfg, destinations, s.deps.Build.Version, artifactBase(s.cfg, s.advertised), s.backend, s.modules, s.logger, set, s.noteBackup)
 	archive := s.newArchive(destinations)
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{
-		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, Agent: "oprc-pm/" + s.deps.Build.Version,
+		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, UserAgent: "oprc-pm/" + s.deps.Build.Version,
 	})
 	inv := inventory.New(s.backend.store, logger, set)
 	var orchestrator *control.Control
-	sharing := s.newSharing(archive, func(key string) { orchestrator.Wake(key) })
+	sharing := s.newSharing(archive, func(key string) { orchestrator.QueueReconcile(key) })
 	orchestrator, err = control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		AllUpgraded: s.backend.allUpgraded, MissingModule: s.modules.Missing, Agent: sites.Agent, Lag: &lag.Meter{},
+		AllUpgraded: s.backend.allUpgraded, MissingModule: s.modules.CheckAvailable, AgentStatus: sites.AgentStatus, LagMeter: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
 		AddLosses:      func(key string, units []model.UnitStatus) { s.objectBackups.AddLosses(key, units) },
-		AddDeliveries:  func(key string, units []model.UnitStatus) { s.courier.AddTo(key, units) },
+		AddDeliveries:  func(key string, units []model.UnitStatus) { s.distributor.AddDeliveryStatus(key, units) },
 
-		DestinationTrouble: sharing.Trouble,
-		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
-			return s.objectBackups.Rescue(ctx, key, cluster)
+		BackupDestinationProblem: sharing.ProblemReason,
+		BackUpFullVolume: func(ctx context.Context, key, cluster string) (string, error) {
+			return s.objectBackups.BackUpAfterFullVolume(ctx, key, cluster)
 		},
 		BackUpBefore: func(ctx context.Context, key, cluster string, revision uint64) error {
-			return s.objectBackups.BackUpBefore(ctx, key, cluster, revision)
+			return s.objectBackups.BackUpBeforeChange(ctx, key, cluster, revision)
 		},
 	})
 	if err != nil {
@@ -232,9 +232,9 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.grids = grids.NewService(s.backend.store, asking, clusters.Spec, set)
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
-		Snapshots: s.backups, NotReady: s.backups.Undecided, ObjectBackups: archive,
+		Snapshots: s.backups, NotReady: s.backups.NotReadyReason, ObjectBackups: archive,
 		Clusters: clusters, Records: asking, Kubernetes: asking, Grids: s.grids, Sites: sites,
-		Configured: func(cluster string) bool {
+		IsClusterConfigured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
 			return named
 		},
@@ -245,7 +245,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
 	s.objectBackups, s.restorer = s.newScheduler(archive, inv, orchestrator, set), s.newRestorer(archive, inv, orchestrator, asking)
-	s.courier = publications.NewCourier(publications.Deps{Archive: archive, Grids: s.grids, Changed: orchestrator.Wake, Metrics: set})
+	s.distributor = publications.NewDistributor(publications.Deps{Archive: archive, Grids: s.grids, OnChange: orchestrator.QueueReconcile, Metrics: set})
 	s.monitor = orchestrator.Monitor()
 	s.probes.attach(s.api)
 
@@ -260,13 +260,13 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			}
 		})
 	}
-	warnOfStrangers(s.cfg, s.logger)
+	warnOfOpenAccess(s.cfg, s.logger)
 	work, stopWork := context.WithCancel(context.Background())
 	s.work = stopWork
 	s.startOrchestration(work, inv, orchestrator)
 	s.working.Go(func() { sharing.Run(work) })
 	if s.audit != nil {
-		s.working.Go(func() { s.tellAuditHashes(work) })
+		s.working.Go(func() { s.recordAuditHashes(work) })
 	}
 	if s.cfg.Auth.Mode != config.AuthOff {
 		s.working.Go(func() { believed.Run(work) })
@@ -275,7 +275,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	return nil
 }
 
-// startServing serves the API on its ports, and reports their faults and those of the store.
+// startServing serves the API on its ports. It calls Fail if a listener or the store fails.
 func (s *Service) startServing(work context.Context, listener net.Listener, set *metrics.Set) {
 	s.serving.Go(func() {
 		if err := s.api.Serve(listener); err != nil {
@@ -312,10 +312,10 @@ func (s *Service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, er
 	return s.deps.Rehearse(ctx, r, s.Settings(), func(w io.Writer) error { return s.backups.Save(ctx, w, storage.Stale, nil) })
 }
 
-// noteBackup records a backup that this node created, on schedule or on request.
+// noteBackup writes an audit record for a backup that this node created, on schedule or on request.
 func (s *Service) noteBackup(b model.StoredBackup) {
 	if s.audit != nil {
-		s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: b.Name, Index: b.Index})
+		s.audit.Append(audit.Record{Event: audit.Backup, Principal: "node", Name: b.Name, Index: b.Index})
 	}
 }
 
@@ -325,7 +325,7 @@ func (s *Service) warnings() []string {
 	if s.up.Load() {
 		all = append(all, s.webhooks.Warnings()...)
 	}
-	return slices.DeleteFunc(append(all, s.lackWarning(), s.roomWarning()), func(warning string) bool { return warning == "" })
+	return slices.DeleteFunc(append(all, s.missingModulesWarning(), s.moduleSpaceWarning()), func(warning string) bool { return warning == "" })
 }
 
 func writeMetrics(w io.Writer, set *metrics.Set) {
@@ -341,10 +341,10 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 			s.Fail(fmt.Errorf("follow the clusters: %w", err))
 		}
 	})
-	s.working.Go(func() { orchestrator.Follow(work) })
+	s.working.Go(func() { orchestrator.RunFleetSync(work) })
 	s.working.Go(func() { s.hub.Run(work) })
 	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
-	s.working.Go(func() { s.watchTroubles(work) })
+	s.working.Go(func() { s.watchWarnings(work) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })
 	s.working.Go(func() { s.followVitals(work, inv) })
 	s.working.Go(func() {
@@ -352,14 +352,15 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 			s.Fail(fmt.Errorf("stand for leadership: %w", err))
 		}
 	})
-	s.working.Go(func() { s.backups.RunInitial(work) })
-	s.working.Go(func() { s.backups.KeepWarning(work) })
+	s.working.Go(func() { s.backups.RunInitialRestore(work) })
+	s.working.Go(func() { s.backups.RunWarningUpdates(work) })
 }
 
-// lead returns the leader's work. The work begins once the control plane holds its initial state.
+// lead returns the function that runs while this node is the leader. That function first waits until any initial
+// restore from a backup has finished.
 func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, term uint64) {
 	return func(ctx context.Context, term uint64) {
-		if !s.backups.Hold(ctx) || !s.hub.Await(ctx, s.deps.OwnSites) {
+		if !s.backups.WaitForInitialState(ctx) || !s.hub.WaitForTunnels(ctx, s.deps.InProcessSites) {
 			return
 		}
 		var parts sync.WaitGroup
@@ -367,14 +368,14 @@ func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, 
 		parts.Go(func() { s.backups.Lead(ctx, term) })
 		parts.Go(func() { s.objectBackups.Lead(ctx) })
 		parts.Go(func() { s.restorer.Lead(ctx, term) })
-		parts.Go(func() { s.courier.Lead(ctx) })
+		parts.Go(func() { s.distributor.Lead(ctx) })
 		parts.Go(func() { s.keepGrants(ctx, term) })
 		parts.Go(func() { s.webhooks.Lead(ctx, term) })
 		orchestrator.Run(ctx, term)
 	}
 }
 
-// Fail reports a fault, which makes Run stop the node. Only the first few are kept.
+// Fail reports a fault, which makes Run stop the node. It never blocks, and drops the error if two are already queued.
 func (s *Service) Fail(err error) {
 	select {
 	case s.faults <- err:
@@ -407,7 +408,7 @@ func (s *Service) stopWithin(timeout time.Duration) error {
 	s.api.SetDraining()
 	finished := make(chan error, 1)
 	go func() { finished <- s.stopParts(deadline, timeout) }()
-	impatience := time.NewTicker(stopPatience)
+	impatience := time.NewTicker(stopLogInterval)
 	defer impatience.Stop()
 	for {
 		select {
@@ -417,15 +418,15 @@ func (s *Service) stopWithin(timeout time.Duration) error {
 		case <-impatience.C:
 			s.logger.Warn("still stopping", "waits_for", s.waitsFor())
 		case <-deadline.Done():
-			// The process exits now, which also stops whatever hangs. Acknowledged writes are on
-			// disk, and the log names what was not closed.
+			// The caller now exits the process, which also stops whatever hangs. That is safe, because acknowledged
+			// writes are on disk. The error names what did not stop.
 			return fmt.Errorf("the node did not stop within %v: it waited for %s", timeout, s.waitsFor())
 		}
 	}
 }
 
-// stopPatience is how long a shutdown runs before it logs what it is waiting for.
-const stopPatience = 2 * time.Second
+// stopLogInterval is how often a slow shutdown logs what it is waiting for.
+const stopLogInterval = 2 * time.Second
 
 // waits records what the shutdown waits for next.
 func (s *Service) waits(what string) { s.waiting.Store(what) }
@@ -438,8 +439,8 @@ func (s *Service) waitsFor() string {
 	return what
 }
 
-// stopParts runs steps 2 to 5. Each step waits for what it stops. The two steps that depend on
-// other parties get a quarter of the time each, so that time is always left for the rest.
+// stopParts runs the steps of Stop from step 2 on. Each step waits for what it stops. The leadership transfer and the
+// API's drain depend on other parties, so each gets only a quarter of the timeout, which leaves time for the rest.
 func (s *Service) stopParts(deadline context.Context, timeout time.Duration) error {
 	s.waits("another node to lead")
 	handOver, done := context.WithTimeout(deadline, timeout/4)

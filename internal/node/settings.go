@@ -33,7 +33,7 @@ func httpConfig(c config.Config) httpapi.Config {
 	hc := httpapi.DefaultConfig()
 	hc.API = c.Server.API
 	hc.Auth, hc.Agents = c.Auth.Mode, c.Agents
-	hc.Legacy = c.Compatible == config.CompatibleField
+	hc.Legacy = c.Compatible == config.CompatibleWithLegacy
 	hc.StaticDir, hc.Gateway, hc.Scripts = c.Server.StaticDir, c.Gateway, c.Scripts
 	hc.MaxRestoreBytes = c.Backup.MaxRestoreBytes
 	hc.DeleteCascade, hc.ApplyDeployments = c.Packages.DeleteCascade, c.Packages.ApplyDeployments
@@ -47,7 +47,7 @@ func CRMConfig(c config.Config) (crm.Config, error) {
 	cc := crm.DefaultConfig()
 	cc.DefaultCluster = c.CRM.DefaultCluster
 	cc.SecretsDir = c.CRM.SecretsDir
-	if c.Compatible == config.CompatibleField {
+	if c.Compatible == config.CompatibleWithLegacy {
 		cc.Defaults.MinScale = 1
 	}
 	for name, token := range c.CRM.Tokens {
@@ -93,7 +93,7 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 		Type: crm.AuthType(c.Authentication.AuthType), Token: crm.Secret(c.Authentication.Token.Reveal()),
 		Username: c.Authentication.Username, Password: crm.Secret(c.Authentication.Password.Reveal()),
 	}
-	if c.InClear() && one.Auth.Type != crm.AuthCertificate {
+	if c.PlaintextDespiteTLS() && one.Auth.Type != crm.AuthCertificate {
 		one.Auth = crm.AuthConfig{Type: crm.AuthNone}
 	}
 	one.TLS = crm.TLSConfig{
@@ -113,10 +113,10 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 // clusters that it registers.
 func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc := control.DefaultConfig()
-	cc.Local = local
+	cc.LocalClusters = local
 	for name, cluster := range c.CRM.Clusters {
 		if c.CRM.ProtocolOf(cluster) == config.ProtocolAuto {
-			cc.Guessed = append(cc.Guessed, name)
+			cc.ClustersWithoutProtocol = append(cc.ClustersWithoutProtocol, name)
 		}
 	}
 	cc.Policy.Availability = c.CRM.Planning.Availability
@@ -125,7 +125,8 @@ func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc.Policy.ReplicaThroughput = c.CRM.Planning.ReplicaThroughput
 	cc.Policy.DefaultCluster = c.CRM.DefaultCluster
 	cc.Health.Interval = c.CRM.HealthCheckInterval
-	// A short probe interval asks for fast detection, so two probe timeouts must not take long.
+	// A short probe interval means that the user wants failures detected quickly, so limit the probe timeout to two
+	// intervals, but no less than a second.
 	cc.Health.Timeout = max(time.Second, min(cc.Health.Timeout, 2*cc.Health.Interval))
 	cc.Health.FailureThreshold = c.CRM.CircuitBreaker.FailureThreshold
 	cc.Health.OpenTimeout = c.CRM.CircuitBreaker.Timeout
@@ -133,7 +134,7 @@ func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc.Dispatch.RollbackOnPartial = c.CRM.Deploy.RollbackOnPartial
 	cc.Failover.Toleration = c.CRM.Failover.Toleration
 	cc.Failover.MaxEvictionsPerMinute = c.CRM.Failover.MaxEvictionsPerMinute
-	cc.Failover.Recovery = c.CRM.Failover.Recovery
+	cc.Failover.RecoveryPeriod = c.CRM.Failover.Recovery
 	cc.Drift.Interval = c.CRM.Drift.Interval
 	cc.Drift.OrphanPolicy = drift.OrphanPolicy(c.CRM.Drift.OrphanPolicy)
 	cc.Drift.OrphanGrace = c.CRM.Drift.OrphanGrace

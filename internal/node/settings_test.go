@@ -159,11 +159,11 @@ func TestControlConfig(t *testing.T) {
 	cfg.CRM.Deploy.RollbackOnPartial = true
 	local := []model.Cluster{{Name: "edge"}}
 	want := control.DefaultConfig()
-	want.Local = local
+	want.LocalClusters = local
 	want.Health.Interval, want.Health.Timeout, want.Health.FailureThreshold = 2*time.Second, 4*time.Second, 3
 	want.Health.OpenTimeout, want.Health.RetryTimeout = 4*time.Second, 5*time.Second
 	want.Policy.Availability, want.Policy.ClusterAvailability, want.Policy.MaxClusters, want.Policy.ReplicaThroughput = 0.6, 0.7, 8, 9
-	want.Failover.Toleration, want.Failover.MaxEvictionsPerMinute, want.Failover.Recovery = 10*time.Second, 11, 12*time.Second
+	want.Failover.Toleration, want.Failover.MaxEvictionsPerMinute, want.Failover.RecoveryPeriod = 10*time.Second, 11, 12*time.Second
 	want.Drift.Interval, want.Drift.OrphanPolicy, want.Drift.OrphanGrace = 13*time.Second, drift.OrphanRemove, 14*time.Second
 	want.Dispatch.RollbackOnPartial = true
 	if diff := cmp.Diff(want, ControlConfig(cfg, local)); diff != "" {

@@ -17,11 +17,11 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// newHub returns the holder of the node's tunnels. The backend must be open.
+// newHub creates the hub that holds this node's tunnels to agents. The backend must be open.
 func (s *Service) newHub() (*hub.Hub, error) {
 	path := s.cfg.Agents.CAFile
 	if own := s.cfg.Server.TLS.CertFile; path == "" && own != "" {
-		path = filepath.Join(filepath.Dir(own), pki.AuthorityCert(pki.API))
+		path = filepath.Join(filepath.Dir(own), pki.AuthorityCertFile(pki.UseAPI))
 	}
 	file := secretfile.New(path)
 	if s.cfg.Agents.CAFile != "" && certificatesIn(file) == "" {
@@ -33,7 +33,8 @@ func (s *Service) newHub() (*hub.Hub, error) {
 	}), nil
 }
 
-// certificatesIn returns the certificates of a PEM file. The file may also hold a key, which must not reach a site.
+// certificatesIn returns only the certificates of a PEM file. The file may also hold a private key, which must not
+// reach a site.
 func certificatesIn(file *secretfile.File) string {
 	content, err := file.ReadOptional()
 	if err != nil || content == nil {
@@ -55,11 +56,13 @@ func (s *Service) serveSites(conn net.Conn) {
 	}
 }
 
-// ownModule is crm.Sites.OwnModule. A stored URL may date from before a change of the base URL.
+// ownModule returns the id of the module at url if the control plane serves it, and otherwise "". It implements
+// crm.SiteAccess.StoredModuleID. It also accepts a URL with another base if this node has the module, because a stored URL may
+// date from before a change of the base URL.
 func (s *Service) ownModule(url string) string {
-	id, own := modules.IDAt(artifactBase(s.cfg, s.advertised), url)
+	id, own := modules.IDUnderBaseURL(artifactBase(s.cfg, s.advertised), url)
 	if !own {
-		file, _, err := s.modules.OpenHere(id)
+		file, _, err := s.modules.OpenLocal(id)
 		if err != nil {
 			return ""
 		}
@@ -90,5 +93,5 @@ func (r etcdRelay) accept(conn net.Conn, key string) (net.Conn, error) {
 	})
 }
 
-// agentImage is crm.Sites.AgentImage.
+// agentImage returns the current value of the setting agents.image, for crm.Sites.AgentImage.
 func (s *Service) agentImage() string { return s.live.Load().Agents.Image }

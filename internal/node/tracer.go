@@ -11,17 +11,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 )
 
-// lastSpans is how long a stopping node waits for its trace collector.
-const lastSpans = time.Second
+// traceFlushTimeout is how long a stopping node waits for its trace collector.
+const traceFlushTimeout = time.Second
 
 func newTracer(cfg config.Config, version string, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {
 	return tracing.New(tracing.Config{
-		Collector: cfg.Collector(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version,
+		Collector: cfg.TraceCollectorURL(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version,
 	}, logger, set)
 }
 
 func closeTracer(t *tracing.Tracer) error {
-	ctx, cancel := context.WithTimeout(context.Background(), lastSpans)
+	ctx, cancel := context.WithTimeout(context.Background(), traceFlushTimeout)
 	defer cancel()
 	return t.Close(ctx)
 }

@@ -10,19 +10,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// sampleTrends fills the node's figures of the last hour until ctx ends.
+// sampleTrends periodically samples the node's readiness, role, running units and CRM calls for its history of the last
+// hour, until ctx ends.
 func (s *Service) sampleTrends(ctx context.Context, inv *inventory.Inventory) {
 	tick := time.NewTicker(trend.Interval)
 	defer tick.Stop()
 	for wait.On(ctx, tick.C) {
 		status := s.backend.store.Status()
 		s.trends.Sample(time.Now(), trend.Reading{
-			Ready: status.Ready, Leads: status.Role == storage.RoleLeader, Units: inv.RunningUnits(), CRMCalls: s.fleet.Calls(),
+			Ready: status.Ready, IsLeader: status.Role == storage.RoleLeader, Units: inv.RunningUnits(), CRMCalls: s.fleet.Calls(),
 		})
 	}
 }
 
-// countedStore counts the writes of the leader's orchestration. The API counts its own.
+// countedStore wraps the store to count the writes of the leader's orchestration for the node's trends. The API counts
+// its own writes.
 type countedStore struct {
 	storage.Store
 	trends *trend.Recorder
@@ -32,7 +34,7 @@ type countedStore struct {
 func (c countedStore) Apply(ctx context.Context, request storage.Request) (storage.Result, error) {
 	result, err := c.Store.Apply(ctx, request)
 	if err == nil && !result.Duplicate && result.Outcome != storage.Unchanged {
-		c.trends.Changed()
+		c.trends.CountWrite()
 	}
 	return result, err
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// vitalsInterval is how often a follower copies the figures of the sites.
+// vitalsInterval is how often a follower fetches the sites' vitals (disk usage, evictions and images) from the leader.
 const vitalsInterval = 15 * time.Second
 
-// followVitals lets a follower show the figures of sites, which the state does not hold. If it can't ask the leader,
-// as over etcd, it shows those that were stored with the last change of a site's health.
+// followVitals periodically copies the sites' vitals from the leader, so that a follower can show them although they
+// are not in the replicated state. If the follower can't ask the leader, as with the etcd driver, it shows the vitals
+// that were stored with the last change of a site's health.
 func (s *Service) followVitals(ctx context.Context, inv *inventory.Inventory) {
 	isSite := func(c model.ClusterInfo) bool { return c.Health.Agent != nil }
 	for wait.For(ctx, vitalsInterval) {
@@ -25,7 +26,7 @@ func (s *Service) followVitals(ctx context.Context, inv *inventory.Inventory) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, vitalsInterval)
-		answer, err := s.inspect(asking, status.LeaderID, diagnosis.Question{About: diagnosis.AboutVitals})
+		answer, err := s.inspect(asking, status.LeaderID, diagnosis.Question{Topic: diagnosis.AboutVitals})
 		cancel()
 		var all map[string]*model.SiteVitals
 		if err == nil && json.Unmarshal(answer, &all) == nil {

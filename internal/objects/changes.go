@@ -7,11 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Position is a moment in the history of a volume. An epoch is one unbroken history, in which the data grid gives each
-// write a higher sequence number.
+// Position is a point in the write history of a data grid's volume. An epoch is one unbroken write history, in which
+// the data grid gives each write to a shard a higher sequence number. A new or rolled-back volume starts a new epoch.
 type Position struct {
+	// Epoch is the id of the write history that the sequence numbers belong to.
 	Epoch string `json:"epoch,omitempty"`
-	// Shards has the lowest number that comes after the moment, by ShardKey.
+	// Shards maps each shard's ShardKey to the first sequence number after this position.
 	Shards map[string]uint64 `json:"position,omitempty"`
 }
 
@@ -20,8 +21,8 @@ func ShardKey(collection string, partition uint32) string {
 	return fmt.Sprintf("%s/%d", collection, partition)
 }
 
-// IsBeyond reports whether a position has a write that another one of the same epoch lacks.
-func (p Position) IsBeyond(other Position) bool {
+// IsAheadOf reports whether p includes a write that other does not include. Both positions must be in the same epoch.
+func (p Position) IsAheadOf(other Position) bool {
 	for shard, next := range p.Shards {
 		if next > other.Shards[shard] {
 			return true
@@ -30,45 +31,51 @@ func (p Position) IsBeyond(other Position) bool {
 	return false
 }
 
-// Change is the whole state of an object that was written between two sequence numbers of its shard.
+// Change is the complete new state of an object that was written between the sequence numbers AfterSequence and
+// UpToSequence of its shard.
 type Change struct {
-	// Object names its collection. A deleted one has no entries.
+	// Object has its Collection field set. A deleted object has no entries.
 	model.Object
-	Deleted     bool
-	After, UpTo uint64
-	// At is a time at which the site had reached UpTo.
-	At time.Time
-	// Since is a time before which an earlier read had all writes, or zero if that is unknown.
-	Since time.Time
+	Deleted                     bool
+	AfterSequence, UpToSequence uint64
+	// ReadAt is when the change was read. By that time, the site had reached UpToSequence.
+	ReadAt time.Time
+	// PreviousReadAt is the time up to which earlier reads had collected all writes, or zero if that time is unknown.
+	PreviousReadAt time.Time
 }
 
-// ChangeRead is one read of a site's changes.
+// ChangeRead holds the arguments and the results of one request for a site's changed objects.
 type ChangeRead struct {
-	// From is the position to go on from. With Begins, the site starts that epoch at its present state, and sends no objects.
-	From   Position
-	Begins bool
-	// Each gets the changes. Slow is that of Output.
-	Each func(Change) error
-	Slow func()
-	// Grid spares the site a look at its pods, if an earlier read has set it.
-	Grid KnownGrid
+	// From is the position after which changes are wanted. If BeginsEpoch is true, the site starts the epoch From.Epoch
+	// at its current state instead, and sends no objects.
+	From        Position
+	BeginsEpoch bool
+	// OnChange is called for each change. OnSlow is called when the read spends most of its time waiting for the site.
+	OnChange func(Change) error
+	OnSlow   func()
+	// Grid caches the data grid that an earlier read has found, so that the site's pods need not be looked up again.
+	Grid CachedGrid
 
-	// The read sets the rest. Written and VolumeID are from the guard's tunnel.GuardReport before it.
-	Reached           Position
-	Written, VolumeID string
+	// The remaining fields are results. ReachedPosition is the position after the changes. WriteMarker and VolumeID
+	// come from the tunnel.GuardReport that the guard sent before the read; WriteMarker changes whenever the data grid
+	// writes.
+	ReachedPosition       Position
+	WriteMarker, VolumeID string
 }
 
-// KnownGrid is a data grid that a read has found. It holds as long as its unit's record has the same GridPod.
-type KnownGrid struct {
+// CachedGrid is a data grid that a read of changes has looked up. It stays valid as long as the unit record has the
+// same GridPod, that is, until the data grid restarts.
+type CachedGrid struct {
 	model.RunningGrid
 	GridPod string
 }
 
-// The errors of a ChangeRead that a repeat does not mend.
+// These errors of a ChangeRead are permanent: retrying the same read does not help.
 var (
-	// ErrEpochEnded means that the volume does not continue the position: it is new, or has gone back in time.
+	// ErrEpochEnded means that the volume's write history does not continue from the requested position, because the
+	// volume is new or was rolled back to an older state.
 	ErrEpochEnded = model.Errorf(model.CodeConflict, "the volume has another history")
-	// ErrNoChanges means that nothing at the site can read changes.
-	ErrNoChanges = model.Errorf(model.CodeFailedPrecondition,
+	// ErrChangesUnsupported means that the site has no guard that can read changes.
+	ErrChangesUnsupported = model.Errorf(model.CodeFailedPrecondition,
 		"that needs a class on a volume, with a guard that serves its objects; upgrade the agent, and run oprc-pm rollout restart --if-due")
 )

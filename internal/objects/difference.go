@@ -9,20 +9,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// difference is what separates a stored object from the wanted one.
+// difference describes how a stored object differs from the wanted object.
 type difference struct {
 	absent bool
-	// write are the keys of the entries that are missing or have other values. remove and stuck are
-	// those of the extra entries that the data grid can and cannot delete. All are sorted.
+	// write has the keys of the entries that are missing or have different values. remove has the keys of the extra
+	// entries that the data grid can delete, and stuck has the keys of the extra entries that it cannot delete. All
+	// three are sorted.
 	write, remove, stuck []string
-	// triggers: they must be written or cleared.
+	// triggers is true if the object's triggers must be written or cleared.
 	triggers bool
-	// conflict names something stored that the wanted object would replace. It is empty if the stored
-	// object is a part of the wanted one.
+	// conflict describes stored data that writing the wanted object would replace. It is empty if the stored object is
+	// a subset of the wanted object.
 	conflict string
 }
 
-// settled reports whether no call could bring the stored object any closer.
+// settled reports whether nothing is left to write or delete. Extra entries that the data grid cannot delete are
+// ignored.
 func (d difference) settled() bool {
 	return !d.absent && len(d.write) == 0 && len(d.remove) == 0 && !d.triggers
 }
@@ -41,7 +43,7 @@ func differenceOf(wanted, stored model.Object) (d difference) {
 	for key := range stored.Entries {
 		switch _, there := wanted.Entries[key]; {
 		case there:
-		case Addressable(key):
+		case IsAddressable(key):
 			d.remove = append(d.remove, key)
 		default:
 			d.stuck = append(d.stuck, key)
@@ -63,8 +65,8 @@ func differenceOf(wanted, stored model.Object) (d difference) {
 	return d
 }
 
-// triggerText returns the same text for equal triggers, and none for nil or empty ones. The text is
-// longer than their form in a request.
+// triggerText returns a canonical JSON text for comparing triggers, or "" for nil or empty triggers. The text is longer
+// than the triggers' encoding in a request, so its length is an upper bound for their size.
 func triggerText(t *model.ObjectTriggers) string {
 	if t == nil || len(t.Functions)+len(t.Data) == 0 {
 		return ""

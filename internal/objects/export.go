@@ -13,44 +13,45 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// namedMissing is how many of the objects that an export lacks its error names.
+// namedMissing is the maximum number of unreadable objects that an export's error lists by id.
 const namedMissing = 5
 
 // Exporter reads all objects of the partitions that it is given, one partition after the other. It
 // goes on after an object that cannot be read, so the export is whole only if Err returns nil.
 type Exporter struct {
-	// Prefix leaves out the objects whose ids do not begin with it.
+	// Prefix limits the export to the objects whose ids begin with this string.
 	Prefix string
 
 	emit    func(model.Object) error
 	missing int
 	named   []string
-	// mayPass means that the data grid has failed to return some object, which a later attempt may get.
+	// mayPass is true if at least one failure to read an object may be temporary, so that a later attempt could get the
+	// object.
 	mayPass bool
 }
 
-// LeftOutError is the result of Exporter.Err if each attempt would lack the same objects, for their ids or their sizes.
-type LeftOutError struct {
+// UnreadableObjectsError is returned by Exporter.Err if the missing objects can never be read, because of their ids or
+// their sizes. A retry would lack the same objects.
+type UnreadableObjectsError struct {
 	error
 	Count int
-	// Names has the first ones, with their reasons.
+	// Names lists the first few of these objects, each with the reason why it cannot be read.
 	Names string
 }
 
-func (e *LeftOutError) Unwrap() error { return e.error }
+func (e *UnreadableObjectsError) Unwrap() error { return e.error }
 
-// NewExporter returns an Exporter that calls emit for each object, on the goroutine that calls
-// Partition.
+// NewExporter returns an Exporter that calls emit for each object, on the goroutine that calls ExportPartition.
 func NewExporter(emit func(model.Object) error) *Exporter { return &Exporter{emit: emit} }
 
-// Lacks notes an object that could not be read.
-func (e *Exporter) Lacks(collection string, partition uint32, id, why string) {
+// RecordUnreadable records an object that could not be read, so that Err reports it.
+func (e *Exporter) RecordUnreadable(collection string, partition uint32, id, why string) {
 	if e.missing++; e.missing <= namedMissing {
 		e.named = append(e.named, fmt.Sprintf("%.200q in partition %d of %s (%s)", id, partition, collection, why))
 	}
 }
 
-// Err names the objects that could not be read.
+// Err returns an error that lists the objects that could not be read, or nil if the export is complete.
 func (e *Exporter) Err() error {
 	if e.missing == 0 {
 		return nil
@@ -63,13 +64,13 @@ func (e *Exporter) Err() error {
 	if e.mayPass {
 		return err
 	}
-	return &LeftOutError{err, e.missing, list}
+	return &UnreadableObjectsError{err, e.missing, list}
 }
 
-// Partition emits the objects of a partition in the order of their ids, with the collection and the
-// partition that are given. Its holders copy objects to each other and may lag, so it takes each id
-// that any of them lists, from the first that has its newest copy. After an error the export must end.
-func (e *Exporter) Partition(ctx context.Context, collection string, partition uint32, holders []Shard) error {
+// ExportPartition emits the objects of a partition in id order, with the given collection and partition filled in.
+// holders are the replicas of the partition. Replicas may lag, so it exports every id that any replica lists, and reads
+// each object from the first replica with the newest copy. After an error, the caller must end the export.
+func (e *Exporter) ExportPartition(ctx context.Context, collection string, partition uint32, holders []Shard) error {
 	if len(holders) == 0 {
 		return model.Errorf(model.CodeConflict, "no data grid holds partition %d of %s", partition, collection)
 	}
@@ -96,25 +97,26 @@ func (e *Exporter) Partition(ctx context.Context, collection string, partition u
 				return err
 			}
 		case why != "":
-			e.Lacks(collection, partition, r.id, why)
-			e.mayPass = e.mayPass || Addressable(r.id) && !r.isTooLarge
+			e.RecordUnreadable(collection, partition, r.id, why)
+			e.mayPass = e.mayPass || IsAddressable(r.id) && !r.isTooLarge
 		}
 	}
 	return group.Wait()
 }
 
-// idPage is a page of one holder's ids.
+// idPage is one page of the ids that one replica of a partition lists.
 type idPage struct {
 	shard Shard
-	// cursor leads to this page.
+	// cursor is the listing cursor with which this page was requested.
 	cursor []byte
-	// rest are the objects that have not been taken from it yet.
+	// rest holds the objects of the page that have not been consumed yet.
 	rest []model.ObjectSummary
 	last bool
 }
 
-// advance moves past the id of the previous reading, if there is one, and on to further pages. rest
-// is then empty only at the end. A data grid repeats an id if another continues it with a zero byte.
+// advance skips the id of the previous reading, if there is one, and fetches further pages as needed. Afterwards, rest
+// is empty only at the end of the listing. The id may occur several times, because a data grid lists an id again if
+// another id consists of that id, a zero byte, and more.
 func (p *idPage) advance(ctx context.Context, pages <-chan idPage, previous *reading) error {
 	for {
 		for previous != nil && len(p.rest) > 0 && p.rest[0].ID == previous.id {
@@ -152,7 +154,7 @@ func listAll(ctx context.Context, shard Shard, prefix string, pages chan<- idPag
 	}
 }
 
-// startReadings merges the ids of all holders, and starts and queues one reading for each.
+// startReadings merges the ids that all replicas list, and starts and queues one read for each id.
 func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, prefix string, queue chan<- *reading) error {
 	pages, heads := make([]chan idPage, len(holders)), make([]idPage, len(holders))
 	for i, shard := range holders {
@@ -190,8 +192,9 @@ func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, 
 	}
 }
 
-// newestFirst orders the pages that begin with one id. A data grid copies an object entry by entry, so
-// a copy with the same version may still lack some.
+// newestFirst orders pages that begin with the same id, so that the replica with the newest copy comes first. Ties are
+// broken by the number of entries: a data grid replicates an object entry by entry, so a copy with the same version may
+// still lack some entries.
 func newestFirst(a, b idPage) int {
 	return cmp.Or(cmp.Compare(b.rest[0].Version, a.rest[0].Version), cmp.Compare(b.rest[0].Entries, a.rest[0].Entries))
 }
@@ -199,7 +202,7 @@ func newestFirst(a, b idPage) int {
 // reading is the read of one listed object.
 type reading struct {
 	id string
-	// listed are the pages that have the id, that with the newest copy first.
+	// listed holds the pages that list the id, one per replica. The replica with the newest copy comes first.
 	listed []idPage
 
 	// done is closed when start has set the members below.
@@ -207,26 +210,26 @@ type reading struct {
 	object model.Object
 	found  bool
 	err    error
-	// isTooLarge is set by finish.
+	// isTooLarge is set by finish if the object could not be read because of its size.
 	isTooLarge bool
 }
 
-// start reads the object in the usual case: it is small, and the first holder has it.
+// start reads the object in the usual case: the object is small, and the first replica has it.
 func (r *reading) start(ctx context.Context) {
 	defer close(r.done)
-	if Addressable(r.id) {
+	if IsAddressable(r.id) {
 		r.object, r.found, r.err = r.listed[0].shard.Get(ctx, r.id, smallObject)
 	}
 }
 
-// finish handles all other cases, for one object at a time. If the object is not found after that, it
-// returns why, or nothing for an object that has been deleted since it was listed.
+// finish handles the cases that start could not, such as large objects, for one object at a time. If the object still
+// cannot be read, why gives the reason. why is empty if the object has been deleted since it was listed.
 func (r *reading) finish(ctx context.Context) (why string, err error) {
 	if _, refused := refusal(r.err); r.found || r.err != nil && !refused {
 		return "", r.err
 	}
-	if !Addressable(r.id) {
-		return Unaddressable, nil
+	if !IsAddressable(r.id) {
+		return UnaddressableMessage, nil
 	}
 	for _, at := range r.listed {
 		r.object, r.found, err = at.shard.Get(ctx, r.id, model.MaxObjectBytes)
@@ -237,7 +240,8 @@ func (r *reading) finish(ctx context.Context) (why string, err error) {
 		if r.found || err != nil {
 			return "", err
 		}
-		// The cursor and the full page spare the data grid most of the search.
+		// Check whether the object is still listed. Passing the page's cursor and the full page size saves the data
+		// grid most of the search.
 		page, _, err := at.shard.List(ctx, r.id, at.cursor, fullPage)
 		if err != nil {
 			return "", err

@@ -97,7 +97,7 @@ func TestAnExportFailsIfItCannotGoOn(t *testing.T) {
 	t.Parallel()
 	g := newDataGrid(t)
 	g.imports(numbered(1001), false)
-	for _, fault := range []sim.ObjectFault{{Method: "Get", After: 50, Cut: true}, {Method: "ListObjects", After: 1, Cut: true}} {
+	for _, fault := range []sim.ObjectFault{{Method: "Get", AfterCalls: 50, Disconnect: true}, {Method: "ListObjects", AfterCalls: 1, Disconnect: true}} {
 		g.cluster.SetFaults(sim.Faults{Objects: fault})
 		if got, err := exportOf(t.Context(), g); model.CodeOf(err) != model.CodeClusterUnavailable {
 			t.Errorf("%+v: got %d objects, %v, want a lost connection", fault, len(got), err)
@@ -113,7 +113,7 @@ func TestAnExportFailsIfItCannotGoOn(t *testing.T) {
 		t.Error("an export without a holder succeeded")
 	}
 	left := errors.New("the reader has left")
-	if err := objects.NewExporter(func(model.Object) error { return left }).Partition(t.Context(), cart, 0, []objects.Shard{g}); !errors.Is(err, left) {
+	if err := objects.NewExporter(func(model.Object) error { return left }).ExportPartition(t.Context(), cart, 0, []objects.Shard{g}); !errors.Is(err, left) {
 		t.Errorf("got %v, want %v", err, left)
 	}
 }
@@ -138,5 +138,5 @@ func TestAnExportKeepsManyReadsInFlightButNoMore(t *testing.T) {
 		}
 		emitted++
 		return nil
-	}).Partition(t.Context(), cart, 0, []objects.Shard{shard}))
+	}).ExportPartition(t.Context(), cart, 0, []objects.Shard{shard}))
 }

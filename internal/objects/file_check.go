@@ -11,28 +11,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Checked is what CheckFile has learned about a file.
-type Checked struct {
-	// Count is the number of its objects.
+// FileSummary is what CheckFile has learned about a file.
+type FileSummary struct {
+	// Count is the number of objects in the file.
 	Count int
-	// Collections gives the target's name for the Collection of each object, also for the empty one.
+	// Collections maps each collection name that the file's objects use, including the empty name, to the name of the
+	// target deployment's collection.
 	Collections map[string]string
 	// Header is nil unless the file is an export.
 	Header *Header
 }
 
-// CheckFile reads a whole file before an import into a deployment with the collections target. It
-// refuses what Reader refuses, an object for which the target has no collection or partition, and
-// two objects that would go to one address.
-func CheckFile(file io.Reader, target []model.ObjectCollection) (Checked, error) {
-	return CheckEach(file, target, func(model.Object) error { return nil })
+// CheckFile validates a whole file before it is imported into a deployment. target lists that deployment's collections.
+// CheckFile rejects everything that Reader rejects, an object for which the deployment has no collection or partition,
+// and two objects with the same collection, partition and id.
+func CheckFile(file io.Reader, target []model.ObjectCollection) (FileSummary, error) {
+	return CheckFileWith(file, target, func(model.Object) error { return nil })
 }
 
-// CheckEach is CheckFile with a further check, which gets each object with the target's name of its collection.
-func CheckEach(file io.Reader, target []model.ObjectCollection, check func(model.Object) error) (Checked, error) {
+// CheckFileWith is like CheckFile, but also calls check for each object. The object's Collection is already translated
+// to the name in target.
+func CheckFileWith(file io.Reader, target []model.ObjectCollection, check func(model.Object) error) (FileSummary, error) {
 	r, names := NewReader(file), map[string]string{}
-	// Hashes take less memory than ids. Two of a million collide once in 30 million checks, and the
-	// next check has another seed.
+	// Duplicates are found by hashes, which take less memory than ids. In a file of a million objects, a false
+	// collision happens once in 30 million runs, and the next run uses a different seed.
 	seed, seen := maphash.MakeSeed(), map[uint64]place{}
 	type address struct {
 		collection int
@@ -42,27 +44,27 @@ func CheckEach(file io.Reader, target []model.ObjectCollection, check func(model
 	for {
 		o, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return Checked{Count: r.count, Collections: names, Header: r.header}, nil
+			return FileSummary{Count: r.count, Collections: names, Header: r.header}, nil
 		}
 		if err != nil {
-			return Checked{}, err
+			return FileSummary{}, err
 		}
 		i, err := targetOf(o.Collection, r.header, target)
 		if err != nil {
-			return Checked{}, r.at.errorf("%v", err)
+			return FileSummary{}, r.at.errorf("%v", err)
 		}
 		if c := target[i]; o.Partition >= c.Partitions {
-			return Checked{}, r.at.errorf("the object %q is in partition %d, but the collection %s has only %s, counted from 0; raise odgm.partition_count, or change the partition in the file",
+			return FileSummary{}, r.at.errorf("the object %q is in partition %d, but the collection %s has only %s, counted from 0; raise odgm.partition_count, or change the partition in the file",
 				o.ID, o.Partition, c.Name, model.Counted(int(c.Partitions), "partition"))
 		}
 		hash := maphash.Comparable(seed, address{i, o.Partition, o.ID})
 		if first, twice := seen[hash]; twice {
-			return Checked{}, r.at.errorf("the id %q is already on %s, in the same collection and partition; ids ignore case. Give each object an id of its own, or remove one", o.ID, first)
+			return FileSummary{}, r.at.errorf("the id %q is already on %s, in the same collection and partition; ids ignore case. Give each object an id of its own, or remove one", o.ID, first)
 		}
 		seen[hash], names[o.Collection] = r.at, target[i].Name
 		o.Collection = target[i].Name
 		if err := check(o); err != nil {
-			return Checked{}, r.at.errorf("%v", err)
+			return FileSummary{}, r.at.errorf("%v", err)
 		}
 	}
 }
@@ -100,9 +102,10 @@ func targetOf(name string, header *Header, target []model.ObjectCollection) (int
 	return 0, fmt.Errorf("the deployment has no collection for %.200q, only %s%s", name, model.NameList(has), rule)
 }
 
-// CheckExport reads an export as a node sends it, to its end, and fails unless it is whole. It keeps
-// count at the number of objects so far. It parses only marked lines and those of more than MaxEntryBytes. It
-// calls marked for each object, and tooLarge for each entry, that an import could not write.
+// CheckExport reads an export that a node sends, to its end, and fails unless the export is complete. It keeps count up
+// to date with the number of objects read so far. It calls marked for each object that an import could not write
+// because of its id (see model.Object.IsMarked), and tooLarge for each entry that is too large to import. It parses
+// only the lines of such marked objects, and lines of more than MaxEntryBytes.
 func CheckExport(export io.Reader, count *atomic.Int64, marked func(id string), tooLarge func(id, key string, size int)) error {
 	r := NewReader(export)
 	for {

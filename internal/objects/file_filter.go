@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// FilterExport writes the export of those objects of a whole export whose ids begin with a prefix, in any case. The
-// prefix is in lower case.
+// FilterExport copies a complete export, but keeps only the objects whose ids begin with prefix, ignoring case. prefix
+// must be in lower case.
 func FilterExport(to io.Writer, export io.Reader, prefix string) error {
 	r := NewReader(export)
 	o, err := r.Next()

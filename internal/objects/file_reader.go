@@ -13,20 +13,21 @@ import (
 // plainFileHint tells how to import a part of an export on purpose.
 const plainFileHint = `jq -c 'select(.id)' gives a plain file, which is imported as it is`
 
-// Reader reads the objects of an export or of a plain file, and holds one at a time.
+// Reader reads the objects of an export, or of a plain file (objects without an export's header and count lines). It
+// holds one object in memory at a time.
 type Reader struct {
 	split splitter
 	// header is nil for a plain file.
 	header *Header
-	// at is the place of the latest object.
+	// at is the position in the file of the most recently read object.
 	at    place
 	count int
-	// counted: the last line of the export was read.
+	// counted is true once the export's last line, which holds the object count, has been read.
 	counted bool
 }
 
-// NewReader returns a reader of JSON Lines or of a JSON array, in UTF-8. It decodes nothing, so that our own
-// files are read as they were written. A user's file goes through model.NewTextReader first.
+// NewReader returns a reader of JSON Lines or of a JSON array, in UTF-8. It converts no character encoding, so that our
+// own files are read exactly as they were written. Pass a user's file through model.NewTextReader first.
 func NewReader(r io.Reader) *Reader { return &Reader{split: newSplitter(r)} }
 
 // Header returns the first line of an export once Next has passed it, or nil for a plain file.
@@ -36,7 +37,8 @@ func (r *Reader) Header() *Header { return r.header }
 // the end of a whole file. A fault of the file has the code invalid, and its message names the line.
 func (r *Reader) Next() (model.Object, error) { return r.next(0) }
 
-// next returns an empty object for each one that a Writer has written without a mark, and with fewer than skipBelow bytes.
+// next is like Next, but saves parsing: it returns an empty object for each line in Writer's format that is shorter
+// than skipBelow bytes, unless the object is marked (see model.Object.IsMarked).
 func (r *Reader) next(skipBelow int) (model.Object, error) {
 	for {
 		text, at, err := r.split.next()

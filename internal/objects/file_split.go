@@ -12,7 +12,7 @@ import (
 
 // A place is where a JSON object begins in a file.
 type place struct {
-	// nth counts the objects on the line, because an array may be on one.
+	// nth is the number of the object within the line, counted from 1, because a whole JSON array may be on one line.
 	line, nth uint32
 }
 
@@ -53,7 +53,7 @@ func (s *splitter) next() ([]byte, place, error) {
 			return nil, s.at, err
 		case c == '\n':
 			s.at = place{line: s.at.line + 1}
-		// A byte order mark may follow an object, if a file without a final line break was joined to another.
+		// A byte order mark may follow an object if two files were concatenated and the first had no final line break.
 		case c == ' ', c == '\t', c == '\r', c == ',', c == '\uFEFF':
 		case c == '[' && !s.inArray, c == ']' && s.inArray:
 			s.inArray = !s.inArray
@@ -69,7 +69,7 @@ func (s *splitter) next() ([]byte, place, error) {
 	}
 }
 
-// foreign describes input that is no JSON object.
+// foreign returns the error for input that is not a JSON object.
 func (s *splitter) foreign() error {
 	head, _ := s.in.Peek(min(40, s.in.Buffered()))
 	if bytes.HasPrefix(head, []byte("\x1f")) { // the second byte of gzip is not UTF-8, and so may not arrive
@@ -107,7 +107,7 @@ func (s *splitter) readObject(start place) error {
 	}
 }
 
-// ending is the state of the search for the end of an object.
+// ending is the scanner state while searching for the end of a JSON object.
 type ending struct {
 	depth                    int
 	quoted, escaped, newLine bool

@@ -18,7 +18,7 @@ type Header struct {
 	Version     int      `json:"oprc_pm_export"`
 	Deployment  string   `json:"deployment"`
 	Collections []string `json:"collections"`
-	// Prefix is set if the export has only the objects whose ids begin with it.
+	// Prefix is set if the export contains only the objects whose ids begin with this string.
 	Prefix string `json:"prefix,omitempty"`
 }
 
@@ -45,7 +45,8 @@ func NewPrefixWriter(w io.Writer, deployment string, collections []string, prefi
 	return writer
 }
 
-// Write adds an object. It leaves out the name of the first collection.
+// Write adds an object to the export. The collection name is omitted from the line if it is the export's first
+// collection.
 func (w *Writer) Write(o model.Object) error {
 	if o.Collection == w.first {
 		o.Collection = ""
@@ -59,7 +60,7 @@ func (w *Writer) Write(o model.Object) error {
 	return err
 }
 
-// WriteLine adds an object whose whole line write writes.
+// WriteLine adds an already encoded object to the export. The callback write must write the object's whole line.
 func (w *Writer) WriteLine(write func(io.Writer) error) error {
 	w.count++
 	return write(w.out)
@@ -68,19 +69,19 @@ func (w *Writer) WriteLine(write func(io.Writer) error) error {
 // Flush sends the lines so far.
 func (w *Writer) Flush() error { return w.out.Flush() }
 
-// Prefix returns that of the header.
+// Prefix returns the id prefix that is recorded in the export's header.
 func (w *Writer) Prefix() string { return w.prefix }
 
 // Count is the number of objects so far.
 func (w *Writer) Count() int { return w.count }
 
-// Finish ends a whole export with its count.
+// Finish ends a complete export by writing the object count as its last line.
 func (w *Writer) Finish() error {
 	_, _ = fmt.Fprintf(w.out, "{\"count\":%d}\n", w.count) // Flush returns the error
 	return w.out.Flush()
 }
 
-// Fail ends an export that is not whole. The text of cause goes to the client.
+// Fail ends an incomplete export by writing an error line. The client sees the text of cause.
 func (w *Writer) Fail(cause error) error {
 	_ = json.NewEncoder(w.out).Encode(map[string]string{"error": cause.Error()}) // Flush returns the error
 	return w.out.Flush()

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// The retries of one request last longer than the restart of a data grid.
+	// tries and firstPause are chosen so that the retries of one request last longer than the restart of a data grid.
 	tries, firstPause = 8, 50 * time.Millisecond
 	requestTimeout    = time.Minute
 	maxAnswer         = 64 << 20
-	// pageSize is the most that the gateway lists at once.
+	// pageSize is the maximum number of objects that the gateway lists in one response.
 	pageSize = "1000"
 )
 
-// Gateway is the platform's gateway.
+// Gateway is a client for the object API of the platform's HTTP gateway.
 type Gateway struct {
 	URL    string
 	Client *http.Client
@@ -85,11 +85,11 @@ func (g Gateway) send(ctx context.Context, method, path string, body []byte) (st
 	return response.StatusCode, answer, err
 }
 
-// page lists ids, starting at a cursor. next is empty at the end.
+// page lists one page of ids, starting at a cursor. next is empty at the end.
 //
-// If no data grid replies, the gateway returns an empty list; it returns 502 only for single
-// objects. So page accepts a last page only if the partition responds and a second listing has no
-// more ids.
+// If no data grid replies to a listing, the gateway returns an empty list; it returns 502 only for requests for a
+// single object. An outage therefore looks like the end of the listing. So before page accepts a last page, it checks
+// that the partition responds, and lists the page again.
 func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {
 	if ids, next, err = g.list(ctx, p, cursor); err != nil || next != "" {
 		return ids, next, err
@@ -101,7 +101,7 @@ func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []st
 	return append(ids, more...), next, err
 }
 
-// probe checks that a partition answers, by reading an object that hardly exists.
+// probe checks that a partition answers, by reading an id that is very unlikely to exist.
 func (g Gateway) probe(ctx context.Context, p Partition) error {
 	if _, err := g.read(ctx, p.path()+"/oprc-pm-probe"); err != nil {
 		return fmt.Errorf("partition %d of %s does not answer: %w", p.Number, p.Collection, err)

@@ -12,32 +12,32 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Outcome is the result of copying one object.
-type Outcome int
+// CopyOutcome is the result of copying one object.
+type CopyOutcome int
 
 const (
-	// Copied: the target has it now.
-	Copied Outcome = iota
-	// Equal: the target had it already.
-	Equal
-	// Differs: the target has a different value, and keeps it.
-	Differs
-	// Mismatch: the object was written but reads back differently. A write keeps entries that it
-	// does not name, and does not restore a deleted object.
-	Mismatch
-	// Unreadable: the source lists the object but does not return it. It was deleted in the
+	// Copied means that the object was written to the target.
+	Copied CopyOutcome = iota
+	// AlreadyEqual means that the target already had an identical object.
+	AlreadyEqual
+	// TargetDiffers means that the target has a different object with this id, which was not overwritten.
+	TargetDiffers
+	// ReadBackMismatch means that the object was written, but reads back differently. This happens because a write
+	// keeps the entries that it does not mention, and cannot bring back a deleted object.
+	ReadBackMismatch
+	// SourceUnreadable means that the source lists the object but does not return it. The object was deleted in the
 	// meantime, or the gateway can't address its id.
-	Unreadable
-	// Refused: the gateway refuses a request for this object, and answers others.
-	Refused
+	SourceUnreadable
+	// GatewayRefused means that the gateway rejects a request for this object, although it answers other requests.
+	GatewayRefused
 )
 
-// Parallel is how many objects are copied at once.
-const Parallel = 8
+// CopyConcurrency is how many objects are copied at once.
+const CopyConcurrency = 8
 
-// Copy copies all objects of a partition. It calls report for each object, never concurrently;
-// cause is set with Refused. Only a failure of the whole partition ends it.
-func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o Outcome, cause error)) error {
+// Copy copies all objects of a partition. It calls report for each object, never concurrently; cause is set if the
+// outcome is GatewayRefused. A failure of one object does not stop the copy, but a failure of a whole partition does.
+func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o CopyOutcome, cause error)) error {
 	var reporting sync.Mutex
 	for cursor := ""; ; {
 		ids, next, err := g.page(ctx, from, cursor)
@@ -45,7 +45,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 			return err
 		}
 		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(Parallel)
+		group.SetLimit(CopyConcurrency)
 		slices.Sort(ids)
 		for _, id := range slices.Compact(ids) { // a page may list an id twice
 			group.Go(func() error {
@@ -58,7 +58,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 							return err
 						}
 					}
-					outcome = Refused
+					outcome = GatewayRefused
 				}
 				reporting.Lock()
 				defer reporting.Unlock()
@@ -73,24 +73,24 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 	}
 }
 
-func (g Gateway) copyOne(ctx context.Context, from, to Partition, id string, overwrite bool) (Outcome, error) {
-	// This way leads to another object: the platform takes 007 for 7, and C1 for c1.
-	if number, notNumber := strconv.ParseUint(id, 10, 64); notNumber == nil && strconv.FormatUint(number, 10) != id || !Addressable(id) {
-		return Unreadable, nil
+func (g Gateway) copyOne(ctx context.Context, from, to Partition, id string, overwrite bool) (CopyOutcome, error) {
+	// The gateway would resolve this id to a different object: the platform treats 007 as 7, and C1 as c1.
+	if number, notNumber := strconv.ParseUint(id, 10, 64); notNumber == nil && strconv.FormatUint(number, 10) != id || !IsAddressable(id) {
+		return SourceUnreadable, nil
 	}
 	name := "/" + url.PathEscape(id)
 	source, err := g.read(ctx, from.path()+name)
 	if err != nil || source == nil {
-		return Unreadable, err
+		return SourceUnreadable, err
 	}
 	target, err := g.read(ctx, to.path()+name)
 	switch {
 	case err != nil:
-		return Differs, err
+		return TargetDiffers, err
 	case bytes.Equal(source, target):
-		return Equal, nil
+		return AlreadyEqual, nil
 	case target != nil && !overwrite:
-		return Differs, nil
+		return TargetDiffers, nil
 	}
 	// Never delete first: a data grid acknowledges writes to a deleted id, but hides them
 	// permanently.
@@ -98,7 +98,7 @@ func (g Gateway) copyOne(ctx context.Context, from, to Partition, id string, ove
 		target, err = g.read(ctx, to.path()+name)
 	}
 	if !bytes.Equal(source, target) {
-		return Mismatch, err
+		return ReadBackMismatch, err
 	}
 	return Copied, err
 }

@@ -18,28 +18,30 @@ const (
 	// MaxEntryBytes is the size of the largest entry, key and value together, that an import can write.
 	// A request to a data grid may have 4 MiB, and also names the collection and the object.
 	MaxEntryBytes = 4<<20 - 1024
-	// entryFraming is more than a request needs around the key and the value of an entry.
+	// entryFraming is an upper bound for the bytes that a request adds around the key and the value of an entry.
 	entryFraming = 24
-	// deletesPerCall keys of the greatest length fit into one request.
+	// deletesPerCall is how many keys one delete request carries. That many keys of the maximum length fit into a
+	// request.
 	deletesPerCall = 10_000
 )
 
-// readBackPauses come before further reads of the objects that were not read back as they were
-// written. A Raft follower passes a write to its leader, but answers reads from its own copy.
+// readBackPauses are the pauses before re-reading objects that did not read back as written. The delay is needed
+// because a Raft follower of the data grid forwards a write to its leader, but answers reads from its own copy.
 var readBackPauses = []time.Duration{50 * time.Millisecond, 450 * time.Millisecond, 1500 * time.Millisecond}
 
-// Import stores a batch of objects in a shard, and reads each one back. It completes an object of
-// which the shard has only a part, so an import that was interrupted can be repeated. It changes
-// other contents only with overwrite. It never deletes an object, because the id would stay hidden.
+// Import stores a batch of objects in a shard, and reads each object back. If the shard has only a part of an object,
+// Import writes the rest, so an interrupted import can be repeated. It replaces differing contents only if overwrite is
+// true. It never deletes an object, because the data grid hides a deleted id forever.
 //
-// The result lists the objects that failed, in the order of the batch. An error means that the data
-// grid is gone or ctx has ended; any of the objects may have been written then.
+// The result lists the objects that failed, in the order of the batch. An error means that the data grid is gone or ctx
+// has ended; any of the objects may have been written then.
 func Import(ctx context.Context, shard Shard, batch []model.Object, overwrite bool) (model.ImportResult, error) {
 	return (&importer{shard: shard, overwrite: overwrite}).run(ctx, batch)
 }
 
-// SkipMarked splits a batch into the objects for Import, and the failures of those that no call can write.
-func SkipMarked(batch []model.Object) (rest []model.Object, skipped []model.ImportFailure) {
+// SplitUnwritable splits a batch into the objects that Import can write, and a failure for each object whose id the
+// data grid's API cannot write (see model.Object.IsMarked).
+func SplitUnwritable(batch []model.Object) (rest []model.Object, skipped []model.ImportFailure) {
 	for _, o := range batch {
 		f := model.ImportFailure{ID: o.ID, Collection: o.Collection, Partition: o.Partition}
 		switch {
@@ -56,19 +58,22 @@ func SkipMarked(batch []model.Object) (rest []model.Object, skipped []model.Impo
 	return rest, skipped
 }
 
-// Load is Import for a shard that has nothing but these objects, or parts of them, and is compared afterwards. It
-// writes a small object with one call, and does not read it.
-func Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+// ImportUnverified is a faster Import for restores. It writes a small object with a single call, and reads the object
+// neither before nor afterwards. The shard must contain nothing but these objects or parts of them, and the caller must
+// verify the shard afterwards.
+func ImportUnverified(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return (&importer{shard: shard, overwrite: true, isBlind: true}).run(ctx, batch)
 }
 
-// Merge is Import with overwrite, but keeps the other entries and the triggers of each object.
-func Merge(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+// MergeEntries is like Import with overwrite, but keeps each stored object's triggers, and the entries that the batch
+// does not mention.
+func MergeEntries(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return (&importer{shard: shard, overwrite: true, keepsRest: true}).run(ctx, batch)
 }
 
-// Add is Import that writes only the entries that an object lacks, and leaves all others as they are.
-func Add(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+// AddMissingEntries is like Import, but writes only the entries that a stored object lacks. It never changes an
+// existing entry.
+func AddMissingEntries(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return (&importer{shard: shard, keepsRest: true}).run(ctx, batch)
 }
 
@@ -107,14 +112,15 @@ func (im *importer) run(ctx context.Context, batch []model.Object) (model.Import
 	return result, nil
 }
 
-// importing is an object and what has become of it.
+// importing is an object that is being imported, together with its outcome so far.
 type importing struct {
 	model.Object
-	// size is its Size.
+	// size caches the result of Object.Size.
 	size int
-	// unconfirmed: it was written, and reads do not show that yet.
+	// written is true once a write of the object was attempted. unconfirmed is true while reads do not show that write
+	// yet.
 	written, unconfirmed bool
-	// reason is empty unless it has failed.
+	// reason is empty unless the import of this object has failed.
 	reason  model.ImportReason
 	message string
 }
@@ -173,7 +179,7 @@ func (im *importer) store(ctx context.Context, o *importing) error {
 		o.fail(model.ImportDiffers, "the deployment has this object with %s; --overwrite replaces it", d.conflict)
 		return nil
 	case d.settled():
-		o.judge(d)
+		o.recordOutcome(d)
 		return nil
 	}
 	o.written = true
@@ -183,7 +189,8 @@ func (im *importer) store(ctx context.Context, o *importing) error {
 	return im.readBack(ctx, o)
 }
 
-// measure sets the size of an object, and refuses one that could be written only in part.
+// measure sets o.size. It returns an error if the object, one of its entries, or its triggers are too large, because
+// such an object could be written only in part.
 func (o *importing) measure() error {
 	for key, value := range o.Entries {
 		if size := len(key) + len(value.Data); size > MaxEntryBytes {
@@ -200,7 +207,7 @@ func (o *importing) measure() error {
 }
 
 func (im *importer) write(ctx context.Context, o *importing, d difference) error {
-	// An object without entries needs a call too.
+	// An object without entries also needs one call, which creates it.
 	for rest, create := d.write, d.absent; len(rest) > 0 || create; create = false {
 		part := model.Object{ID: o.ID, Entries: map[string]model.ObjectValue{}}
 		for size := 0; len(rest) > 0; rest = rest[1:] {
@@ -229,13 +236,13 @@ func (im *importer) write(ctx context.Context, o *importing, d difference) error
 func (im *importer) readBack(ctx context.Context, o *importing) error {
 	d, err := im.compare(ctx, o)
 	if err == nil {
-		o.judge(d)
+		o.recordOutcome(d)
 	}
 	return err
 }
 
-// judge records the outcome of an object for which nothing more will be written.
-func (o *importing) judge(d difference) {
+// recordOutcome records the outcome of an object for which nothing more will be written.
+func (o *importing) recordOutcome(d difference) {
 	o.unconfirmed, o.reason = !d.settled(), ""
 	switch {
 	case d.absent:
@@ -247,7 +254,7 @@ func (o *importing) judge(d difference) {
 	}
 }
 
-// compare reads the stored object, and keeps only how it differs.
+// compare reads the stored object, and returns how it differs from o. The stored object is not kept in memory.
 func (im *importer) compare(ctx context.Context, o *importing) (difference, error) {
 	stored, found, err := im.shard.Get(ctx, o.ID, max(smallObject, o.size))
 	if model.CodeOf(err) == model.CodeTooLarge {

@@ -55,7 +55,7 @@ func TestImportAndExportKeepEverything(t *testing.T) {
 	g := newDataGrid(t)
 	wantImport(t, g, batch, false, 4, 0)
 	g.wantObjects(batch...)
-	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", Cut: true}})
+	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", Disconnect: true}})
 	batch[0].Triggers = &model.ObjectTriggers{}
 	wantImport(t, g, batch, true, 0, 4)
 }
@@ -90,7 +90,7 @@ func TestAnInterruptedImportCanBeRepeated(t *testing.T) {
 	value := strings.Repeat("x", 2<<20)
 	for calls := 1; calls <= 2; calls++ {
 		g, batch := newDataGrid(t), []model.Object{withTrigger(objectOf("o", "a", value, "b", value), "add")}
-		g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", After: calls, Cut: true}})
+		g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", AfterCalls: calls, Disconnect: true}})
 		if got, err := objects.Import(t.Context(), g, batch, false); model.CodeOf(err) != model.CodeClusterUnavailable {
 			t.Fatalf("got %+v, %v, want a lost connection", got, err)
 		}

@@ -12,7 +12,7 @@ import (
 // page, or nil at the end. A page before the last may be short. If several data grids hold the
 // partition, any of them is good enough for a listing.
 func List(ctx context.Context, shard Shard, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error) {
-	// A cursor is the last id that was returned, a zero byte, and the data grid's cursor.
+	// Our cursor consists of the last id that was returned, a zero byte, and the data grid's own cursor.
 	after, from, valid := bytes.Cut(cursor, []byte{0})
 	// All keys of a data grid sort before 0xff, where its scans end.
 	if len(cursor) > 0 && !valid || bytes.HasPrefix(from, []byte{0xff}) {
@@ -20,7 +20,8 @@ func List(ctx context.Context, shard Shard, prefix string, cursor []byte, limit 
 	}
 	ask := limit
 	if prefix != "" {
-		// A data grid searches in steps of the page's size, and each step reads the rest of the shard.
+		// With a prefix, ask for a full page: a data grid searches in steps of the page size, and each step reads the
+		// rest of the shard.
 		ask = fullPage
 	}
 	if page, next, err = shard.List(ctx, prefix, from, ask); err != nil {

@@ -5,25 +5,31 @@ import (
 	"io"
 )
 
-// Base returns new readers of earlier exports, the newest first. An export through a guard takes from them the lines
-// that have not changed. They may be cut off or foreign, which only costs bytes.
-type Base func() []io.Reader
+// BaseExports returns fresh readers of earlier exports, the newest first. An export through a guard copies unchanged
+// lines from them instead of transferring those lines again. A truncated or unrelated earlier export is harmless: it
+// only makes the transfer larger.
+type BaseExports func() []io.Reader
 
-// Output takes the export of a backup. Only Writer is required.
+// Output receives the export for a backup, and has callbacks that report on the export. Only Writer is required.
 type Output struct {
 	io.Writer
-	// Base fetches the base, if the export can use one.
-	Base func(context.Context) Base
-	// Spool copies a large line to a disk, so that a slow link holds no memory. The caller closes the copy.
+	// FetchBase fetches the earlier exports from which unchanged lines can be copied. It is called only if the export
+	// goes through a guard.
+	FetchBase func(context.Context) BaseExports
+	// Spool copies a large line to a temporary file, so that the line takes no memory while it arrives over a slow
+	// link. The caller closes the copy.
 	Spool func(line io.Reader) (io.ReadCloser, error)
-	// Slow is told when the export mostly waits for its site.
-	Slow func()
-	// FellBack is told why the export has to list the objects through the data grid, although that has a guard.
-	FellBack func(why error)
-	// Reached is told the position of the export. Its epoch is empty if no changes are collected from the volume.
-	Reached func(Position)
-	// OnVolume is told the guard's id of the volume, if there is one.
-	OnVolume func(id string)
-	// LeftOut is told of objects that no attempt could read. If it is nil, they fail the export.
-	LeftOut func(*LeftOutError)
+	// OnSlow is called when the export spends most of its time waiting for the site.
+	OnSlow func()
+	// OnFallback is called, with the cause, if the data grid has a guard but the export has to list the objects through
+	// the data grid's API instead.
+	OnFallback func(why error)
+	// OnPosition is called with the export's position in the volume's write history. The position's epoch is empty if
+	// no changes are collected from the volume.
+	OnPosition func(Position)
+	// OnVolumeID is called with the volume id that the guard has reported, if there is one.
+	OnVolumeID func(id string)
+	// OnUnreadable is called with the objects that no retry could read. If it is nil, such objects make the export
+	// fail.
+	OnUnreadable func(*UnreadableObjectsError)
 }

@@ -10,22 +10,26 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// fillBytes is the size of the objects that a Batcher holds at a time. A larger object goes alone.
+// fillBytes is the maximum total size of the objects in one batch of a Batcher. A larger object forms a batch of its
+// own.
 const fillBytes = 1 << 20
 
-// ErrNotWritten is the cause of Fill's error if the data grid did not take some object.
+// ErrNotWritten is the cause of the error of WriteInBatches if the data grid did not accept an object.
 var ErrNotWritten = errors.New("an object was not written")
 
-// NeedsSpool reports whether no call can write an object, so that a restore must add it to the data grid's files.
-func NeedsSpool(o model.Object) bool { return o.IsMarked() || (&importing{Object: o}).measure() != nil }
+// IsUnwritableViaAPI reports whether the data grid's API cannot write an object, because of its id or its size. A
+// restore must spool such an object on the volume, and add it directly to the data grid's files.
+func IsUnwritableViaAPI(o model.Object) bool {
+	return o.IsMarked() || (&importing{Object: o}).measure() != nil
+}
 
-// Digest identifies a set of objects with their places and contents, whatever their order.
+// Digest is an order-independent hash of a set of objects. It covers their collections, partitions, ids and contents.
 type Digest struct {
 	Count int                     `json:"count"`
 	Sum   [sha256.Size / 8]uint64 `json:"sum"`
 }
 
-// Add adds an object, which must name its collection.
+// Add adds an object to the digest. The object's Collection must be set.
 func (d *Digest) Add(o model.Object) {
 	hash := sha256.Sum256(o.AppendJSON(nil))
 	for i := range d.Sum {
@@ -34,22 +38,24 @@ func (d *Digest) Add(o model.Object) {
 	d.Count++
 }
 
-// Join adds the objects of another digest.
-func (d *Digest) Join(other Digest) {
+// Combine adds the objects of another digest.
+func (d *Digest) Combine(other Digest) {
 	for i := range d.Sum {
 		d.Sum[i] += other.Sum[i]
 	}
 	d.Count += other.Count
 }
 
-// Batcher passes objects that name their collections to Write, in batches that each belong to one shard.
+// Batcher groups objects into batches and passes each batch to Write. All objects of a batch belong to one shard. Each
+// object's Collection must be set.
 type Batcher struct {
 	Write func(batch []model.Object) error
 	batch []model.Object
 	size  int
 }
 
-// Add writes the present batch first, if the object does not fit in.
+// Add appends an object to the current batch. It writes that batch first if the batch is full, or if the object belongs
+// to another shard.
 func (b *Batcher) Add(o model.Object) error {
 	isFull := b.size+o.Size() > fillBytes || len(b.batch) == fullPage
 	if len(b.batch) > 0 && (isFull || !inOneShard(b.batch[0], o)) {
@@ -71,8 +77,9 @@ func (b *Batcher) Flush() error {
 	return b.Write(batch)
 }
 
-// Fill passes the objects of an export to write, in the batches of a Batcher, and returns their digest.
-func Fill(export io.Reader, write func(batch []model.Object, digest Digest) (model.ImportResult, error)) (all Digest, _ error) {
+// WriteInBatches reads the objects of an export, and calls write with each batch (see Batcher) and that batch's digest.
+// It returns the digest of all objects.
+func WriteInBatches(export io.Reader, write func(batch []model.Object, digest Digest) (model.ImportResult, error)) (all Digest, _ error) {
 	batches := Batcher{Write: func(batch []model.Object) error {
 		var digest Digest
 		for _, o := range batch {
@@ -82,7 +89,7 @@ func Fill(export io.Reader, write func(batch []model.Object, digest Digest) (mod
 		if err := cmp.Or(err, notWritten(result)); err != nil {
 			return err
 		}
-		all.Join(digest)
+		all.Combine(digest)
 		return nil
 	}}
 	for file := NewReader(export); ; {
@@ -112,7 +119,7 @@ func notWritten(result model.ImportResult) error {
 	if len(result.Failed) == 0 {
 		return nil
 	}
-	// The message names no object, because viewers read it.
+	// The message must not contain object ids, because users with the viewer role can read it.
 	first := result.Failed[0]
 	return &model.Error{
 		Code: model.CodeConflict, Message: "the data grid does not take an object of the backup (" + string(first.Reason) + "); the leader's log names it",

@@ -9,24 +9,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A load balancer may end a site's tunnel every 30 seconds, and the agent is back at once. A transfer that needs
-// longer must go on where it was.
+// A load balancer may close a site's tunnel as often as every 30 seconds, and the agent then reconnects at once. A
+// transfer that takes longer must therefore continue where it was interrupted.
 
 const (
-	// resumePatience is how long calls may fail in a row. An agent tries to connect at least every 30 seconds.
-	resumePatience = time.Minute
-	resumePause    = 500 * time.Millisecond
+	// resumeTimeout is how long calls are retried while they keep failing for lack of a connection. An agent tries to
+	// connect at least every 30 seconds.
+	resumeTimeout = time.Minute
+	resumePause   = 500 * time.Millisecond
 )
 
 // isCut reports whether an error means that the connection to a data grid has ended, or could not be made.
 func isCut(err error) bool { return err != nil && model.CodeOf(err) == model.CodeClusterUnavailable }
 
-// Outlast repeats a call for up to a minute, while it fails for lack of a connection.
-func Outlast(ctx context.Context, call func() error) error {
-	return outlastUntil(ctx, time.Now().Add(resumePatience), call)
+// RetryWhileDisconnected repeats a call for up to a minute, while it fails for lack of a connection.
+func RetryWhileDisconnected(ctx context.Context, call func() error) error {
+	return retryWhileDisconnectedUntil(ctx, time.Now().Add(resumeTimeout), call)
 }
 
-func outlastUntil(ctx context.Context, end time.Time, call func() error) error {
+func retryWhileDisconnectedUntil(ctx context.Context, end time.Time, call func() error) error {
 	for {
 		if err := call(); !isCut(err) || !time.Now().Before(end) || !wait.For(ctx, resumePause) {
 			return err
@@ -34,17 +35,17 @@ func outlastUntil(ctx context.Context, end time.Time, call func() error) error {
 	}
 }
 
-// Resuming returns a shard that repeats a call on a new connection if its connection ends. reopen must fail if
-// the data grid has restarted. All calls of a Shard may be repeated.
-func Resuming(first Shard, reopen func(context.Context) (Shard, error)) Shard {
-	return &resuming{shard: first, reopen: reopen, turn: make(chan struct{}, 1)}
+// NewReconnectingShard wraps first in a Shard that repeats a call on a new connection if the connection is lost. This
+// is safe because all calls of a Shard are idempotent. reopen must fail if the data grid has restarted.
+func NewReconnectingShard(first Shard, reopen func(context.Context) (Shard, error)) Shard {
+	return &resuming{shard: first, reopen: reopen, retrySemaphore: make(chan struct{}, 1)}
 }
 
 type resuming struct {
 	reopen func(context.Context) (Shard, error)
-	// turn has an element while a call is repeated. Side by side, large calls might never end within the life of
-	// a connection.
-	turn chan struct{}
+	// retrySemaphore lets only one call retry at a time. In parallel, large calls might never finish within the
+	// lifetime of one connection.
+	retrySemaphore chan struct{}
 
 	// mu guards the fields below.
 	mu    sync.Mutex
@@ -60,26 +61,26 @@ func (r *resuming) do(ctx context.Context, call func(Shard) error) error {
 		return err
 	}
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.retrySemaphore <- struct{}{}:
+		defer func() { <-r.retrySemaphore }()
 	case <-ctx.Done():
 		return err
 	}
 	r.mu.Lock()
 	if r.giveUpAt.IsZero() {
-		r.giveUpAt = time.Now().Add(resumePatience)
+		r.giveUpAt = time.Now().Add(resumeTimeout)
 	}
 	end := r.giveUpAt
 	r.mu.Unlock()
-	return outlastUntil(ctx, end, func() error {
-		if err := r.mend(ctx); err != nil {
+	return retryWhileDisconnectedUntil(ctx, end, func() error {
+		if err := r.reconnect(ctx); err != nil {
 			return err
 		}
 		return r.try(call)
 	})
 }
 
-// try makes a call once, and notes whether the connection has held.
+// try makes a call once, and records whether the connection was lost.
 func (r *resuming) try(call func(Shard) error) error {
 	shard, _ := r.current()
 	err := call(shard)
@@ -99,8 +100,8 @@ func (r *resuming) current() (_ Shard, isBroken bool) {
 	return r.shard, r.isBroken
 }
 
-// mend replaces a shard whose connection has ended. The caller has the turn.
-func (r *resuming) mend(ctx context.Context) error {
+// reconnect replaces the shard if its connection was lost. The caller must hold retrySemaphore.
+func (r *resuming) reconnect(ctx context.Context) error {
 	old, isBroken := r.current()
 	if !isBroken {
 		return nil

@@ -53,7 +53,7 @@ func (*shortLived) Close() {}
 func TestATransferOutlastsItsConnections(t *testing.T) {
 	t.Parallel()
 	g, want := newDataGrid(t), numbered(1200)
-	shard := objects.Resuming(liveFor(0, g.Shard), func(context.Context) (objects.Shard, error) { return liveFor(200, g.Shard), nil })
+	shard := objects.NewReconnectingShard(liveFor(0, g.Shard), func(context.Context) (objects.Shard, error) { return liveFor(200, g.Shard), nil })
 	if result, err := objects.Import(t.Context(), shard, want, false); err != nil || result.Written != len(want) {
 		t.Fatalf("got %+v, %v", result, err)
 	}
@@ -73,7 +73,7 @@ func TestResumingEnds(t *testing.T) {
 	t.Parallel()
 	for want, cause := range map[time.Duration]error{time.Minute: errCut, 0: model.Errorf(model.CodeConflict, "restarted")} {
 		synctest.Test(t, func(t *testing.T) {
-			shard := objects.Resuming(cutOff{}, func(context.Context) (objects.Shard, error) { return nil, cause })
+			shard := objects.NewReconnectingShard(cutOff{}, func(context.Context) (objects.Shard, error) { return nil, cause })
 			began, ended := time.Now(), make(chan error)
 			for range 16 {
 				go func() { ended <- shard.Set(t.Context(), model.Object{}) }()

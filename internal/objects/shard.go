@@ -7,11 +7,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Shard is one partition of a collection in one process of a data grid. Its methods may run
-// concurrently. They fail once that process has ended, and never reach its successor.
+// Shard is a connection to one partition of a collection in one process of a data grid. Its methods may run
+// concurrently. They fail once that process has ended, and never reach a restarted process.
 //
-// The codes too_large and cluster_failed mean that the data grid refused one call, and takes others.
-// After any other error it is gone.
+// The error codes too_large and cluster_failed mean that the data grid refused this one call, and still accepts others.
+// Any other error means that the shard is no longer usable.
 type Shard interface {
 	// List returns up to limit objects in the order of their ids, and the cursor of the next page,
 	// or nil at the end. It leaves the collection and the partition of the summaries empty.
@@ -36,11 +36,12 @@ const (
 	// smallObject is the size up to which objects are read in parallel. Larger ones are read one at a
 	// time, which bounds the memory.
 	smallObject = 1 << 20
-	// fullPage is the size of a page that a data grid lists at the least cost for each object.
+	// fullPage is the page size at which a data grid's listing costs the least per object.
 	fullPage = 1000
 )
 
-// refusal returns the message of an error after which the shard takes other calls.
+// refusal reports whether err means that the data grid refused only this one call, and still accepts others. If so, it
+// returns the error's message.
 func refusal(err error) (message string, ok bool) {
 	if e, ok := errors.AsType[*model.Error](err); ok && (e.Code == model.CodeTooLarge || e.Code == model.CodeClusterFailed) {
 		return e.Message, true
@@ -48,12 +49,12 @@ func refusal(err error) (message string, ok bool) {
 	return "", false
 }
 
-// Unaddressable says why an object whose id is not Addressable can't be exported.
-const Unaddressable = "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-; others need a guard"
+// UnaddressableMessage explains to users why an object can't be exported if IsAddressable is false for its id.
+const UnaddressableMessage = "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-; others need a guard"
 
-// Addressable reports whether the data grid takes an id, or the key of an entry to delete, as it is.
-// It refuses any other, or takes it for its twin in lower case.
-func Addressable(name string) bool {
+// IsAddressable reports whether the data grid's API accepts name unchanged, as an object id or as the key of an entry
+// to delete. The API either rejects any other name, or converts it to lower case and so addresses something else.
+func IsAddressable(name string) bool {
 	normal, err := model.ObjectID(name)
 	return err == nil && normal == name
 }

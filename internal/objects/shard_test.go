@@ -36,7 +36,7 @@ func newDataGrid(t *testing.T, stored ...model.Object) *dataGrid {
 	t.Helper()
 	var seconds atomic.Int64
 	now := func() time.Time { return time.Unix(1_800_000_000+seconds.Load(), 0) }
-	g := &dataGrid{t: t, cluster: sim.StartFor(t, sim.Config{Name: "edge", Now: now, Platform: sim.NewPlatform(sim.PlatformConfig{Now: now})})}
+	g := &dataGrid{t: t, cluster: sim.StartForTest(t, sim.Config{Name: "edge", Now: now, Platform: sim.NewPlatform(sim.PlatformConfig{Now: now})})}
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	g.must(g.cluster.WriteKubeconfig(file))
 	var err error
@@ -91,7 +91,7 @@ func (g *dataGrid) wantObjects(want ...model.Object) {
 
 func exportOf(ctx context.Context, holders ...objects.Shard) (all []model.Object, err error) {
 	e := objects.NewExporter(func(o model.Object) error { all = append(all, o); return nil })
-	if err := e.Partition(ctx, cart, 0, holders); err != nil {
+	if err := e.ExportPartition(ctx, cart, 0, holders); err != nil {
 		return all, err
 	}
 	return all, e.Err()
@@ -178,12 +178,12 @@ func TestTheErrorsOfAShardTellARefusalFromAnEnd(t *testing.T) {
 	want("an absent object", get("none", 10), "")
 	want("an object at the limit", get("ten", 10+model.ObjectItemBytes), "")
 
-	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Hold: true}})
+	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Block: true}})
 	brief, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, _, err := g.Get(brief, "ten", 10)
 	want("silence", err, model.CodeClusterTimeout)
-	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Cut: true}})
+	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Disconnect: true}})
 	want("a cut port-forward", get("ten", 10+model.ObjectItemBytes), model.CodeClusterUnavailable)
 	g.cluster.SetFaults(sim.Faults{})
 	want("a call after the cut", get("ten", 10+model.ObjectItemBytes), model.CodeClusterUnavailable)

@@ -76,8 +76,8 @@ func BenchmarkLargeFleet(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if got := len(report.Steps[0].Units); got != 2*each || report.Harm {
-			b.Fatalf("%d units change, want %d; harm: %t", got, 2*each, report.Harm)
+		if got := len(report.Steps[0].Units); got != 2*each || report.Harmful {
+			b.Fatalf("%d units change, want %d; harm: %t", got, 2*each, report.Harmful)
 		}
 		b.ReportMetric(float64(len(report.Steps[1].Units)), "moved")
 	}

@@ -29,7 +29,7 @@ type cluster struct {
 	mu sync.Mutex
 	// health is what the cluster reports about itself.
 	health model.ClusterHealth
-	// silent: the cluster does not respond. refusing: it rejects our credentials.
+	// silent means that the cluster does not respond. refusing means that it rejects our credentials.
 	silent, refusing bool
 	units            map[string]*unit
 }
@@ -43,7 +43,7 @@ type unit struct {
 	runsFrom time.Time
 	down     bool
 	why      string
-	// grid names the process of its data grid.
+	// grid identifies the process of the unit's data grid.
 	grid string
 }
 
@@ -191,7 +191,7 @@ func (c *cluster) Status(ctx context.Context, _ crm.Origin, id string) (model.CR
 // SyncUnit implements crm.Kubernetes. A rehearsal assumes that every volume and module works.
 func (c *cluster) SyncUnit(ctx context.Context, _ crm.Origin, q unitphase.Question) (unitphase.Verdict, error) {
 	status, process, err := c.look(ctx, q.ID)
-	v := unitphase.Verdict{Phase: unitphase.Of(status.Status), Process: process}
+	v := unitphase.Verdict{Phase: unitphase.FromCondition(status.Status), Process: process}
 	if v.Phase == model.UnitDown {
 		v.Trouble = kube.Trouble{Reason: q.Record.Reason, Message: *status.Message, Part: q.Record.Part, Function: q.Record.Function}
 	}
@@ -271,8 +271,9 @@ func (c *cluster) Topology(context.Context) (model.TopologySnapshot, error) {
 	return model.TopologySnapshot{}, &crm.CallError{Cluster: c.name, Call: crm.CallTopology, Class: crm.ClassNotSupported, NotSent: true}
 }
 
-// Notes implements crm.Kubernetes. All running units are recorded, so notes are not needed.
-func (c *cluster) Notes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note, error) {
+// UnitNotes implements crm.Kubernetes. It returns no notes, because they only help to identify units without a record, and
+// a rehearsal has no such units.
+func (c *cluster) UnitNotes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note, error) {
 	if err := c.enter(ctx, crm.CallRecords); err != nil {
 		return nil, err
 	}
@@ -299,13 +300,13 @@ func (*cluster) MarkClaim(context.Context, crm.Origin, model.UnitVolume) error {
 // Inspect is never called, because a rehearsal has no gateways and sets no InspectDelay.
 func (*cluster) Inspect(context.Context) (*kube.Inspection, error) { return nil, errors.ErrUnsupported }
 
-// Vitals is never called, because a rehearsal has no agents.
-func (*cluster) Vitals(context.Context) (kube.Vitals, error) {
+// SiteVitals is never called, because a rehearsal has no agents.
+func (*cluster) SiteVitals(context.Context) (kube.Vitals, error) {
 	return kube.Vitals{}, errors.ErrUnsupported
 }
 
-// Watch never begins, so the units are polled.
-func (*cluster) Watch(ctx context.Context, _ kube.Watcher) error {
+// Watch blocks until ctx ends without reporting anything, so the control plane polls the units instead.
+func (*cluster) Watch(ctx context.Context, _ kube.WatchHandlers) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
@@ -318,7 +319,7 @@ func (*cluster) CacheModules(_ context.Context, _ crm.Origin, unit model.Deploym
 	return unit, nil
 }
 
-// copied is a data grid whose objects are replicated to the others.
+// copied is a stub of a data grid that reports no objects, as if other data grids had copies of them all.
 type copied struct{}
 
 func (copied) Shards(context.Context) (map[kube.Shard]uint64, error) { return nil, nil }

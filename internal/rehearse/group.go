@@ -7,7 +7,7 @@ import (
 )
 
 // groupOf returns the group of a deployment with its members, or nil.
-func (p picture) groupOf(d *model.Deployment) *model.GroupPlan {
+func (p fleetSnapshot) groupOf(d *model.Deployment) *model.GroupPlan {
 	if d.Group() == "" {
 		return nil
 	}
@@ -20,8 +20,9 @@ func (p picture) groupOf(d *model.Deployment) *model.GroupPlan {
 	return g
 }
 
-// releases returns the groups that have begun a revision in a step, with the members whose units it has changed.
-func releases(before map[string]*model.Deployment, after picture, changes []UnitChange) (groups []model.GroupPlan) {
+// releases returns the groups that began a new revision during a step. Each lists the members whose units the step
+// changed.
+func releases(before map[string]*model.Deployment, after fleetSnapshot, changes []UnitChange) (groups []model.GroupPlan) {
 	changed, seen := map[string]bool{}, map[string]bool{}
 	for _, c := range changes {
 		changed[c.Deployment] = true

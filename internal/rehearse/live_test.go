@@ -79,7 +79,7 @@ func quick() control.Config {
 	h, d, f, r := &cfg.Health, &cfg.Dispatch, &cfg.Failover, &cfg.Drift
 	h.Interval, h.Timeout, h.FailureThreshold = 100*time.Millisecond, 5*time.Second, 3
 	h.RecordDelay, h.RetryAfter = 5*time.Millisecond, 100*time.Millisecond
-	d.PollMin, d.PollMax, d.CoalesceDelay, d.UncertainPeriod = 2*time.Millisecond, 20*time.Millisecond, time.Millisecond, 20*time.Millisecond
+	d.PollMin, d.PollMax, d.CoalesceDelay, d.LateDeployPeriod = 2*time.Millisecond, 20*time.Millisecond, time.Millisecond, 20*time.Millisecond
 	f.Toleration, f.SettleDelay, f.MaxEvictionsPerMinute = time.Second, 20*time.Millisecond, 6000
 	r.Interval = time.Second
 	return inOrder(cfg)
@@ -110,7 +110,7 @@ func (p *platform) lead() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = clusters.Run(ctx) })
-	wg.Go(func() { leader.Follow(ctx) })
+	wg.Go(func() { leader.RunFleetSync(ctx) })
 	wg.Go(func() { leader.Run(ctx, term) })
 	stop = sync.OnceFunc(func() { cancel(); wg.Wait(); clients.Close() })
 	p.t.Cleanup(stop)

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// Records is a state read piece by piece, for users who may not read a backup. It lacks the
-// revisions of deployments, so rollbacks are not possible.
+// Records holds a state that was read document by document through the API, for users who may not read a backup. It
+// lacks the revisions of deployments, so rollbacks can't be rehearsed.
 type Records struct {
 	At          time.Time
 	Clusters    []model.Cluster
@@ -59,7 +59,7 @@ func FromRecords(r Records) (*State, error) {
 	return b.state, b.err
 }
 
-// builder writes a tree as fsm would have.
+// builder fills a state's key-value tree in the same layout as the Raft state machine (package fsm).
 type builder struct {
 	state *State
 	err   error

@@ -74,7 +74,7 @@ type outcome struct {
 }
 
 func outcomeOf(r Report) outcome {
-	o := outcome{Harm: r.Harm, Brake: BrakeOff}
+	o := outcome{Harm: r.Harmful, Brake: BrakeOff}
 	mark := func(name string, before bool) string {
 		if before {
 			return name + "*"
@@ -91,12 +91,12 @@ func outcomeOf(r Report) outcome {
 			units = append(units, fmt.Sprintf("%s %s %s", u.Deployment, u.Action, where))
 		}
 		o.Units = append(o.Units, units)
-		for _, lost := range s.Objects {
+		for _, lost := range s.LostObjects {
 			o.Objects = append(o.Objects, lost.Deployment)
 		}
 		o.Brake = s.Brake
 	}
-	for _, d := range r.Short {
+	for _, d := range r.Shortages {
 		o.Short = append(o.Short, mark(d.Deployment, d.Before))
 	}
 	for _, d := range r.Unfinished {
@@ -215,7 +215,7 @@ func TestRunTellsHowLongItTakes(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := DefaultConfig()
-	cfg.ToRunning = 3 * time.Minute
+	cfg.UnitStartupTime = 3 * time.Minute
 	report, err := Run(t.Context(), state, cfg, Plan{Lose: []string{"edge-0"}})
 	if err != nil {
 		t.Fatal(err)
@@ -224,8 +224,8 @@ func TestRunTellsHowLongItTakes(t *testing.T) {
 	if least := 23 * time.Minute; took < least || took > least+2*time.Minute {
 		t.Errorf("it took %s, want little more than %s", took, least)
 	}
-	cfg.Ahead = 10 * time.Minute
-	if report, err = Run(t.Context(), state, cfg, Plan{Lose: []string{"edge-0"}}); err != nil || report.Steps[0].Rested || !report.Harm {
+	cfg.StepTimeout = 10 * time.Minute
+	if report, err = Run(t.Context(), state, cfg, Plan{Lose: []string{"edge-0"}}); err != nil || report.Steps[0].Settled || !report.Harmful {
 		t.Errorf("ten minutes ahead: got %+v and error %v, want that it goes on", report, err)
 	}
 }
@@ -294,7 +294,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cfg := DefaultConfig()
-	cfg.Tell = func(string, time.Duration) { cancel() }
+	cfg.OnProgress = func(string, time.Duration) { cancel() }
 	if _, err := Run(ctx, state, cfg, Plan{Lose: []string{"edge-0"}}); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want %v", err, context.Canceled)
 	}
@@ -319,7 +319,7 @@ func TestObjectsOnAVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := outcome{Units: [][]string{{"a replaced edge-0"}, {"a lost edge-0"}}, Objects: []string{"a"}, Short: []string{"a"}, Stuck: []string{"a ObjectsAtStake"}, Brake: BrakeOff, Harm: true}
-	if diff := cmp.Diff(want, outcomeOf(report)); diff != "" || !strings.Contains(report.Steps[1].Objects[0].Reason, "return with the cluster") {
+	if diff := cmp.Diff(want, outcomeOf(report)); diff != "" || !strings.Contains(report.Steps[1].LostObjects[0].Reason, "return with the cluster") {
 		t.Errorf("outcome: -want +got\n%s\n%+v", diff, report)
 	}
 }
@@ -341,7 +341,7 @@ func TestRunFollowsWindows(t *testing.T) {
 		t.Fatal(err)
 	}
 	step := report.Steps[0]
-	if hours := step.Seconds / 3600; hours < 4.8 || hours > 5.1 || !step.Rested || report.Harm || len(step.Units) != 1 || step.Units[0].Cluster != "edge-0" {
+	if hours := step.Seconds / 3600; hours < 4.8 || hours > 5.1 || !step.Settled || report.Harmful || len(step.Units) != 1 || step.Units[0].Cluster != "edge-0" {
 		t.Errorf("got %+v, want a change of edge-0 after five hours", report)
 	}
 }

@@ -12,13 +12,13 @@ type Report struct {
 	// At is the time of the initial state.
 	At    time.Time `json:"at"`
 	Steps []Step    `json:"steps"`
-	// Short lists the deployments that end up running in too few clusters.
-	Short []model.Shortage `json:"short"`
+	// Shortages lists the deployments that end up running in too few clusters.
+	Shortages []model.Shortage `json:"short"`
 	// Unfinished lists the deployments that do not reach their desired state without help.
 	Unfinished []model.UnfinishedRollout `json:"unfinished"`
-	// Harm means that objects are lost, a deployment is newly short or unfinished, or a step did
-	// not settle.
-	Harm bool `json:"harm"`
+	// Harmful means that objects are lost, a step did not settle, or a deployment newly runs in too few clusters or is
+	// newly stuck.
+	Harmful bool `json:"harm"`
 }
 
 // Step is the result of one step.
@@ -26,14 +26,14 @@ type Step struct {
 	Step string `json:"step"`
 	// Seconds is the time from the start of the step until it settled, with production delays.
 	Seconds float64 `json:"seconds"`
-	// Rested means that the step settled: nothing changes any more.
-	Rested bool `json:"rested"`
+	// Settled means that the step settled: nothing changes any more.
+	Settled bool `json:"rested"`
 	// Units lists the units that start, stop, move or change.
 	Units []UnitChange `json:"units"`
 	// Groups lists the groups that begin a revision.
 	Groups []model.GroupPlan `json:"groups,omitempty"`
-	// Objects lists the data grids that stop while they hold the only copy of some objects.
-	Objects []LostObjects `json:"objects_lost"`
+	// LostObjects lists the data grids that stop while they hold the only copy of some objects.
+	LostObjects []LostObjects `json:"objects_lost"`
 	// Brake reports what happened to the failover brake.
 	Brake Brake `json:"brake"`
 }
@@ -42,8 +42,9 @@ type Step struct {
 type Brake string
 
 const (
-	BrakeOff      Brake = "off"
-	BrakeOn       Brake = "on"
+	BrakeOff Brake = "off"
+	BrakeOn  Brake = "on"
+	// BrakeReleased means that failover was suspended, and resumed during the step.
 	BrakeReleased Brake = "released"
 )
 
@@ -51,16 +52,16 @@ const (
 type Action string
 
 const (
-	// UnitStarts and UnitEnds: the deployment enters or leaves a cluster.
+	// UnitStarts means that the deployment enters a cluster, and UnitEnds means that it leaves one.
 	UnitStarts Action = "starts"
 	UnitEnds   Action = "ends"
-	// UnitMoves: the unit stops in From, and a new one starts in Cluster.
+	// UnitMoves means that the unit stops in UnitChange.From, and a new one starts in UnitChange.Cluster.
 	UnitMoves Action = "moves"
-	// UnitReplaced: a new unit replaces it in the same cluster.
+	// UnitReplaced means that a new unit replaces the unit in the same cluster.
 	UnitReplaced Action = "replaced"
-	// UnitChanges: it is changed in place and keeps its data grid.
+	// UnitChanges means that the unit is changed in place, and keeps its data grid.
 	UnitChanges Action = "changes"
-	// UnitLost: its cluster no longer responds, and nothing replaces it.
+	// UnitLost means that the unit's cluster no longer responds, and nothing replaces the unit.
 	UnitLost Action = "lost"
 )
 
@@ -85,9 +86,9 @@ type LostObjects struct {
 	Reason     string `json:"reason"`
 }
 
-// judge compares the final state with the initial one and records the result.
-func (r *Report) judge(first, last picture) {
-	r.Short, r.Unfinished = []model.Shortage{}, []model.UnfinishedRollout{}
+// evaluate compares the final state with the initial one and records the result.
+func (r *Report) evaluate(first, last fleetSnapshot) {
+	r.Shortages, r.Unfinished = []model.Shortage{}, []model.UnfinishedRollout{}
 	before := first.byKey()
 	for _, d := range last.deployments {
 		if d.DeletionRequestedAt != nil || d.IsWithdrawn() { // neither is meant to run
@@ -100,8 +101,8 @@ func (r *Report) judge(first, last picture) {
 				was, _ := first.shortage(former)
 				short.Before = was.Wanted > 0 && was.Wanted-was.Running >= short.Wanted-short.Running && (was.Running == 0 || short.Running > 0)
 			}
-			r.Short = append(r.Short, short)
-			r.Harm = r.Harm || !short.Before
+			r.Shortages = append(r.Shortages, short)
+			r.Harmful = r.Harmful || !short.Before
 		}
 		for _, kind := range []string{model.ConditionProgressing, model.ConditionPlanned} {
 			c := conditionOf(d, kind)
@@ -117,11 +118,11 @@ func (r *Report) judge(first, last picture) {
 			}
 			u.Before = former != nil && former.Generation == d.Generation && conditionOf(former, kind).Reason == c.Reason
 			r.Unfinished = append(r.Unfinished, u)
-			r.Harm = r.Harm || !u.Before && !WaitsForUser(u.Reason)
+			r.Harmful = r.Harmful || !u.Before && !WaitsForUser(u.Reason)
 		}
 	}
 	for _, s := range r.Steps {
-		r.Harm = r.Harm || len(s.Objects) > 0 || !s.Rested
+		r.Harmful = r.Harmful || len(s.LostObjects) > 0 || !s.Settled
 	}
 }
 
@@ -135,13 +136,14 @@ func stuck(c model.Condition) bool {
 	return WaitsForUser(c.Reason)
 }
 
-// WaitsForUser reports whether the reason of a condition is a stop that a user asked for, and so no harm.
+// WaitsForUser reports whether a condition's reason is a pause that a user asked for. Such a pause does not count as
+// harmful.
 func WaitsForUser(reason string) bool {
 	return reason == string(model.RolloutPaused) || reason == string(model.RolloutAwaitingApproval)
 }
 
 // shortage reports whether a deployment runs in too few clusters.
-func (p picture) shortage(d *model.Deployment) (short model.Shortage, is bool) {
+func (p fleetSnapshot) shortage(d *model.Deployment) (short model.Shortage, is bool) {
 	running := map[string]bool{}
 	for _, u := range p.units[d.Key] {
 		if (u.Phase == model.UnitRunning || u.Runs != "") && p.answers(u.Cluster) {
@@ -151,7 +153,7 @@ func (p picture) shortage(d *model.Deployment) (short model.Shortage, is bool) {
 	short = model.Shortage{Deployment: d.Key, Running: len(running), Wanted: len(d.PlacedOn)}
 	planned := conditionOf(d, model.ConditionPlanned)
 	if planned.Status == model.ConditionFalse {
-		// It needs at least one more cluster than it has.
+		// The deployment could not be fully placed, so it needs at least one more cluster than it runs in.
 		short.Wanted, short.Reason = max(short.Wanted, short.Running+1), planned.Message
 		return short, true
 	}

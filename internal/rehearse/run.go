@@ -22,27 +22,27 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// Config is what a rehearsal assumes.
+// Config holds the settings and assumptions of a rehearsal.
 type Config struct {
-	// Control holds the control plane's settings. Its clusters are those in the state, plus those
-	// in Local that the state lacks.
+	// Control holds the control plane's settings. The rehearsal uses the clusters in the state, plus those in
+	// Control.Local that the state lacks.
 	Control control.Config
-	// ToRunning is how long a unit takes from its acceptance until it runs.
-	ToRunning time.Duration
-	// Ahead limits the simulated time of each step.
-	Ahead time.Duration
-	// Tell is called with the progress, a few times per step. It may be nil.
-	Tell func(step string, passed time.Duration)
+	// UnitStartupTime is how long a unit takes from its acceptance until it runs.
+	UnitStartupTime time.Duration
+	// StepTimeout limits the simulated time of each step.
+	StepTimeout time.Duration
+	// OnProgress is called with the progress, a few times per step. It may be nil.
+	OnProgress func(step string, passed time.Duration)
 }
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
-	return Config{Control: control.DefaultConfig(), ToRunning: 10 * time.Second, Ahead: 2 * time.Hour}
+	return Config{Control: control.DefaultConfig(), UnitStartupTime: 10 * time.Second, StepTimeout: 2 * time.Hour}
 }
 
 // Plan is what to rehearse. The steps run in order, each after the previous one has settled.
 type Plan struct {
-	// Apply is stored first, unless it is empty.
+	// Apply holds the documents that the first step stores. If it is empty, that step is skipped.
 	Apply Documents
 	// Drain lists the clusters to drain next, all at once. Lose lists the clusters that then stop
 	// responding, all at once.
@@ -55,7 +55,7 @@ const term = 1
 // Run rehearses a plan and returns the report. If ctx is done, it soon returns the context's error.
 // If the store's rules reject a change, the error is a *model.Error.
 func Run(ctx context.Context, state *State, cfg Config, p Plan) (report Report, err error) {
-	if err := p.check(state, cfg.Control.Local); err != nil {
+	if err := p.check(state, cfg.Control.LocalClusters); err != nil {
 		return report, err
 	}
 	bubble.Run(state.at, func(inner context.Context) {
@@ -78,7 +78,7 @@ func Run(ctx context.Context, state *State, cfg Config, p Plan) (report Report, 
 	return report, err
 }
 
-// check rejects clusters that are not in the state, the change or the settings.
+// check rejects a plan that drains or loses a cluster that is not in the state, in p.Apply or in the settings.
 func (p Plan) check(state *State, local []model.Cluster) error {
 	var problems []model.Problem
 	for _, name := range slices.Concat(p.Drain, p.Lose) {
@@ -95,7 +95,7 @@ type rehearsal struct {
 	cfg   Config
 	store *tap
 	fleet *fleet
-	// settled: the state records running units, not only the desired state.
+	// settled means that the initial state includes running units, and not only the desired state.
 	settled bool
 	report  Report
 }
@@ -105,10 +105,11 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 	if err != nil {
 		return nil, err
 	}
-	r := &rehearsal{cfg: cfg, store: &tap{Store: store, outside: ctx, cancel: cancel}, fleet: newFleet(cfg.ToRunning), settled: !state.wishes}
-	// The periodic resync catches lost events, and a rehearsal loses none.
+	r := &rehearsal{cfg: cfg, store: &tap{Store: store, outside: ctx, cancel: cancel}, fleet: newFleet(cfg.UnitStartupTime), settled: !state.desiredOnly}
+	// Assume that all checks pass, and turn off inspections. Also make the periodic resync rare: it only catches lost
+	// events, and a rehearsal loses none.
 	r.cfg.Control.Dispatch.AssumeChecksPass, r.cfg.Control.Dispatch.InspectDelay = true, 0
-	r.cfg.Control.Dispatch.ResyncInterval = max(r.cfg.Control.Dispatch.ResyncInterval, 10*cfg.Ahead)
+	r.cfg.Control.Dispatch.ResyncInterval = max(r.cfg.Control.Dispatch.ResyncInterval, 10*cfg.StepTimeout)
 	r.report.At, r.report.Steps = state.at.UTC(), []Step{}
 	if !r.settled {
 		r.fleet.toRunning.Store(0) // the duration of the warm-up does not matter
@@ -124,7 +125,7 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 // that are probed first.
 func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	var added Documents
-	for _, c := range r.cfg.Control.Local {
+	for _, c := range r.cfg.Control.LocalClusters {
 		if _, err := state.GetCluster(ctx, c.Name); model.CodeOf(err) == model.CodeNotFound {
 			added.Clusters = append(added.Clusters, c)
 		}
@@ -148,10 +149,11 @@ func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	return err
 }
 
-// populate creates the clusters with their units, and the settings for them.
+// populate creates the simulated clusters and their units from the state, and lists the clusters that come from the
+// configuration in Control.Local.
 func (r *rehearsal) populate() error {
 	health, classes := map[string]*model.ClusterHealth{}, map[string][2]string{}
-	r.cfg.Control.Local, r.cfg.Control.Guessed = nil, nil
+	r.cfg.Control.LocalClusters, r.cfg.Control.ClustersWithoutProtocol = nil, nil
 	_, err := r.store.View(context.Background(), storage.ReadOptions{}, func(tree storage.Reader) error {
 		return errors.Join(
 			each(tree, storage.ClusterHealthPrefix, model.ParseClusterHealth, func(h model.ClusterHealth) { health[h.ClusterName] = &h }),
@@ -159,7 +161,7 @@ func (r *rehearsal) populate() error {
 				known := health[c.Name]
 				r.fleet.add(c.Name, known)
 				if c.ManagedBy == model.ManagedByConfig && (known == nil || known.Reason != crmhealth.ReasonNotConfigured) {
-					r.cfg.Control.Local = append(r.cfg.Control.Local, c)
+					r.cfg.Control.LocalClusters = append(r.cfg.Control.LocalClusters, c)
 				}
 			}),
 			each(tree, storage.DeploymentPrefix, model.ParseDeployment, func(d model.Deployment) {
@@ -187,7 +189,7 @@ func (r *rehearsal) lead(ctx context.Context, wg *sync.WaitGroup) {
 		return
 	}
 	wg.Go(func() { _ = clusters.Run(ctx) }) // it returns only when ctx is done
-	wg.Go(func() { leader.Follow(ctx) })
+	wg.Go(func() { leader.RunFleetSync(ctx) })
 	wg.Go(func() { leader.Run(ctx, term) })
 }
 
@@ -196,7 +198,7 @@ func (r *rehearsal) play(ctx context.Context, p Plan) error {
 	if err := r.warmUp(ctx); err != nil {
 		return err
 	}
-	first, err := r.look()
+	first, err := r.takeSnapshot()
 	if err != nil {
 		return err
 	}
@@ -207,19 +209,19 @@ func (r *rehearsal) play(ctx context.Context, p Plan) error {
 		if err := s.do(ctx); err != nil {
 			return err
 		}
-		finished, err := r.rest(ctx, s.name, began)
+		finished, err := r.waitUntilSettled(ctx, s.name, began)
 		if err != nil {
 			return err
 		}
-		next, err := r.look()
+		next, err := r.takeSnapshot()
 		if err != nil {
 			return err
 		}
-		told, ended := r.store.told()
+		told, ended := r.store.recorded()
 		r.report.Steps = append(r.report.Steps, newStep(s, last, next, told, ended.Sub(began), finished))
 		last = next
 	}
-	r.report.judge(first, last)
+	r.report.evaluate(first, last)
 	return nil
 }
 
@@ -277,10 +279,10 @@ func (r *rehearsal) drain(ctx context.Context, names []string) error {
 // Deployments that exist only as desired state are started first.
 func (r *rehearsal) warmUp(ctx context.Context) error {
 	if !r.settled {
-		_, err := r.rest(ctx, "begin", time.Now())
-		r.fleet.toRunning.Store(int64(r.cfg.ToRunning))
+		_, err := r.waitUntilSettled(ctx, "begin", time.Now())
+		r.fleet.toRunning.Store(int64(r.cfg.UnitStartupTime))
 		return err
 	}
-	wait.For(ctx, r.cfg.Control.Health.Relook()+r.cfg.Control.Health.Interval)
+	wait.For(ctx, r.cfg.Control.Health.MaxDetectionTime()+r.cfg.Control.Health.Interval)
 	return context.Cause(ctx)
 }

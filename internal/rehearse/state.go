@@ -23,8 +23,8 @@ type State struct {
 	index uint64
 	// at is the time of the state.
 	at time.Time
-	// wishes: it holds only the desired state, not what is running.
-	wishes bool
+	// desiredOnly means that the state holds only the desired state, and no records of running units.
+	desiredOnly bool
 }
 
 // unneeded lists the key prefixes that no rehearsal reads: answered requests, access control, and
@@ -60,7 +60,7 @@ func FromDocuments(ctx context.Context, d Documents) (*State, error) {
 	if err := d.apply(ctx, store); err != nil {
 		return nil, err
 	}
-	s := &State{at: time.Now(), wishes: true}
+	s := &State{at: time.Now(), desiredOnly: true}
 	info, err := store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error {
 		s.tree = memory.NewTree()
 		return r.Scan(nil, nil, func(key, value []byte) (bool, error) { return true, s.tree.Put(key, value) })
@@ -122,12 +122,12 @@ func (s *State) Clusters() (found []model.Cluster, err error) {
 	return found, err
 }
 
-// GetPackage is GetCluster for a package.
+// GetPackage returns a stored package, or a not_found error.
 func (s *State) GetPackage(_ context.Context, name string) (model.Package, error) {
 	return stored(s.tree, storage.PackageKey(name), model.ParsePackage)
 }
 
-// GetDeployment is GetCluster for a deployment.
+// GetDeployment returns a stored deployment, or a not_found error.
 func (s *State) GetDeployment(_ context.Context, key string) (model.Deployment, error) {
 	return stored(s.tree, storage.DeploymentKey(key), model.ParseDeployment)
 }

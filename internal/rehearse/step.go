@@ -9,17 +9,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// newStep compares the pictures before and after a step.
-func newStep(s step, before, after picture, told []model.Event, took time.Duration, rested bool) Step {
+// newStep compares the snapshots from before and after a step, and returns the step's result.
+func newStep(s step, before, after fleetSnapshot, told []model.Event, took time.Duration, rested bool) Step {
 	c := comparison{step: s, before: before, after: after, reasons: map[[2]string]string{}}
-	out := Step{Step: s.name, Seconds: took.Round(time.Second).Seconds(), Rested: rested, Units: []UnitChange{}, Objects: []LostObjects{}, Brake: BrakeOff}
+	out := Step{Step: s.name, Seconds: took.Round(time.Second).Seconds(), Settled: rested, Units: []UnitChange{}, LostObjects: []LostObjects{}, Brake: BrakeOff}
 	for _, e := range told {
 		switch e.Reason {
 		case "Evicted":
 			c.reasons[[2]string{e.Name, e.Cluster}] = strings.TrimPrefix(e.Message, "leaves cluster "+e.Cluster+": ")
 		case "DataGridEnds", "DataGridRestarted":
 			if before.platform[e.Cluster] {
-				out.Objects = append(out.Objects, LostObjects{Deployment: e.Name, Cluster: e.Cluster, Unit: e.Unit, Reason: e.Message})
+				out.LostObjects = append(out.LostObjects, LostObjects{Deployment: e.Name, Cluster: e.Cluster, Unit: e.Unit, Reason: e.Message})
 			}
 		case model.EventFailoverBraked:
 			out.Brake = BrakeOn
@@ -30,7 +30,7 @@ func newStep(s step, before, after picture, told []model.Event, took time.Durati
 	former, latter := before.byKey(), after.byKey()
 	for _, d := range before.deployments {
 		out.Units = append(out.Units, c.units(d.Key, d, latter[d.Key])...)
-		out.Objects = append(out.Objects, c.lostWithClusters(d.Key)...)
+		out.LostObjects = append(out.LostObjects, c.lostWithClusters(d.Key)...)
 	}
 	for _, d := range after.deployments {
 		if former[d.Key] == nil {
@@ -38,11 +38,11 @@ func newStep(s step, before, after picture, told []model.Event, took time.Durati
 		}
 	}
 	slices.SortStableFunc(out.Units, func(a, b UnitChange) int { return cmp.Compare(a.Deployment, b.Deployment) })
-	slices.SortStableFunc(out.Objects, func(a, b LostObjects) int {
+	slices.SortStableFunc(out.LostObjects, func(a, b LostObjects) int {
 		return cmp.Or(cmp.Compare(a.Deployment, b.Deployment), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Unit, b.Unit))
 	})
 	// A unit may be listed twice: lost with its cluster, and abandoned later.
-	out.Objects = slices.CompactFunc(out.Objects, func(a, b LostObjects) bool { return a.Cluster == b.Cluster && a.Unit == b.Unit })
+	out.LostObjects = slices.CompactFunc(out.LostObjects, func(a, b LostObjects) bool { return a.Cluster == b.Cluster && a.Unit == b.Unit })
 	out.Groups = releases(former, after, out.Units)
 	return out
 }
@@ -50,13 +50,13 @@ func newStep(s step, before, after picture, told []model.Event, took time.Durati
 // comparison determines what happened to the units of deployments.
 type comparison struct {
 	step          step
-	before, after picture
-	// reasons are why deployments left clusters.
+	before, after fleetSnapshot
+	// reasons says why a deployment left a cluster, keyed by deployment and cluster.
 	reasons map[[2]string]string
 }
 
 // serving returns the units of a deployment that exist and are reachable.
-func (p picture) serving(key string) []model.UnitStatus {
+func (p fleetSnapshot) serving(key string) []model.UnitStatus {
 	return slices.DeleteFunc(slices.Clone(p.units[key]), func(u model.UnitStatus) bool {
 		return u.Phase == model.UnitDeleting || !p.answers(u.Cluster)
 	})

@@ -26,7 +26,7 @@ type tap struct {
 
 // Apply implements storage.Store.
 func (s *tap) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
-	s.heed()
+	s.checkCanceled()
 	result, err := s.Store.Apply(ctx, req)
 	if err == nil && result.Outcome != storage.Unchanged {
 		s.note(req.Command)
@@ -36,11 +36,11 @@ func (s *tap) Apply(ctx context.Context, req storage.Request) (storage.Result, e
 
 // View implements storage.Store.
 func (s *tap) View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
-	s.heed()
+	s.checkCanceled()
 	return s.Store.View(ctx, opts, fn)
 }
 
-func (s *tap) heed() {
+func (s *tap) checkCanceled() {
 	if s.outside.Err() != nil {
 		s.cancel(context.Cause(s.outside))
 	}
@@ -76,8 +76,8 @@ func (s *tap) forget() {
 	s.events, s.last = nil, time.Now()
 }
 
-// told returns the events since forget, and the time of the last change.
-func (s *tap) told() ([]model.Event, time.Time) {
+// recorded returns the events since forget was called, and the time of the last change.
+func (s *tap) recorded() ([]model.Event, time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.events, s.last

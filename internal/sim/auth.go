@@ -13,14 +13,14 @@ type Auth struct {
 	Token string
 	// Username and Password are expected as basic authentication.
 	Username, Password string
-	// Certificate requires a client certificate signed by the authorities of Config.TLS.
-	Certificate bool
+	// RequireClientCert requires a client certificate signed by the authorities of Config.TLS.
+	RequireClientCert bool
 }
 
-// shown holds the credentials that a caller presented.
-type shown struct {
+// callerCredentials holds the credentials that a caller presented.
+type callerCredentials struct {
 	authorization string
-	// verified: the caller presented a trusted certificate.
+	// verified means that the caller presented a trusted certificate.
 	verified bool
 }
 
@@ -32,12 +32,12 @@ func (s *Sim) SetAuth(a Auth) {
 }
 
 // admit rejects callers without the required credentials.
-func (s *Sim) admit(c shown) error {
+func (s *Sim) admit(c callerCredentials) error {
 	s.mu.Lock()
 	a := s.auth
 	s.mu.Unlock()
 	denied := &refusal{http.StatusUnauthorized, "unauthorized", "the caller did not prove who it is"}
-	if a.Certificate && !c.verified {
+	if a.RequireClientCert && !c.verified {
 		return denied
 	}
 	want := ""

@@ -29,13 +29,13 @@ func TestCallersProveWhoTheyAre(t *testing.T) {
 		"basic":              {Auth{Username: "pm", Password: "pw"}, "Basic cG06cHc=", true},
 		"basic wrong":        {Auth{Username: "pm", Password: "other"}, "Basic cG06cHc=", false},
 		"basic for bearer":   {Auth{Token: "secret"}, "Basic cG06cHc=", false},
-		"no certificate":     {Auth{Certificate: true}, "", false},
+		"no certificate":     {Auth{RequireClientCert: true}, "", false},
 		"password alone":     {Auth{Password: "pw"}, "Basic OnB3", true},
 		"more than is asked": {Auth{}, "Bearer secret", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			v := StartFor(t, Config{Name: "edge"})
+			v := StartForTest(t, Config{Name: "edge"})
 			v.SetAuth(tt.auth)
 			wantStatus, wantGRPC := 401, codes.Unauthenticated
 			if tt.ok {
@@ -65,8 +65,8 @@ func TestCallersProveWhoTheyAre(t *testing.T) {
 func TestClientCertificates(t *testing.T) {
 	t.Parallel()
 	ca, stranger := testtls.NewCA(t), testtls.NewCA(t)
-	v := StartFor(t, Config{
-		Name: "edge", Auth: Auth{Certificate: true},
+	v := StartForTest(t, Config{
+		Name: "edge", Auth: Auth{RequireClientCert: true},
 		TLS: &tls.Config{
 			Certificates: []tls.Certificate{ca.Server(t, "127.0.0.1")}, ClientCAs: ca.Pool(), ClientAuth: tls.VerifyClientCertIfGiven,
 		},
@@ -103,7 +103,7 @@ func TestClientCertificates(t *testing.T) {
 			wantCode(t, "gRPC", err, tt.code)
 		})
 	}
-	if err := (Config{Name: "x", Auth: Auth{Certificate: true}}).Validate(); err == nil {
+	if err := (Config{Name: "x", Auth: Auth{RequireClientCert: true}}).Validate(); err == nil {
 		t.Error("certificates without TLS: got no error")
 	}
 }

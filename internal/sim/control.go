@@ -85,11 +85,11 @@ func controlInject(s *Sim, r *http.Request) (any, error) {
 	if err := decodeBody(r, &unit); err != nil {
 		return nil, err
 	}
-	return unit, s.Inject(unit)
+	return unit, s.InjectUnit(unit)
 }
 
 func controlLose(s *Sim, r *http.Request) (any, error) {
-	lost, err := s.Lose(r.PathValue("id"))
+	lost, err := s.LoseUnit(r.PathValue("id"))
 	if err == nil && !lost {
 		err = unknownUnit()
 	}
@@ -104,12 +104,12 @@ func controlFaults(s *Sim, r *http.Request) (any, error) {
 	if err := faults.Validate(); err != nil {
 		return nil, invalid(err)
 	}
-	s.setSteps([]Step{{Faults: faults}})
+	s.setSteps([]FaultStep{{Faults: faults}})
 	return faults, nil
 }
 
 func controlSchedule(s *Sim, r *http.Request) (any, error) {
-	var steps []Step
+	var steps []FaultStep
 	if err := decodeBody(r, &steps); err != nil {
 		return nil, err
 	}

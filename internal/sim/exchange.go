@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Names of the calls of the contract, as in the journal and in Faults.
+// These are the names of the calls that the simulator serves, as they appear in the call journal and in Faults.
 const (
 	callHealth   = "health"
 	callCheck    = "check"
@@ -87,11 +87,11 @@ type answer struct {
 // exchange is one call in progress, over either protocol.
 type exchange struct {
 	call  Call
-	shown shown
+	shown callerCredentials
 	// problem is the error in the call's headers, if any.
 	problem error
-	// seen is the highest term, if the call was rejected because its term is older. It is returned
-	// in the same header that terms are sent in.
+	// seen is the highest term that the simulator has seen, if the call was rejected because its term is older. The
+	// response carries it in the same header that requests use for their term.
 	seen uint64
 	// do executes the call. It may fill in more fields of call.
 	do func(call *Call) (answer, error)

@@ -13,8 +13,7 @@ import (
 	"sync"
 )
 
-// farmJournal is how many calls each simulator of a farm remembers unless its
-// configuration says otherwise.
+// farmJournal is how many calls each simulator of a Farm keeps in its journal, unless its configuration says otherwise.
 const farmJournal = 100
 
 // Farm serves many simulators on one port. The base URL of cluster NAME is http://HOST:PORT/c/NAME.

@@ -12,8 +12,8 @@ import (
 
 // Faults describes how a simulator misbehaves. The zero value means no faults.
 type Faults struct {
-	// Calls limits the faults to calls of these names (see Call.Name); empty
-	// means all calls of the contract. Refuse and Units are not limited.
+	// Calls limits the faults to calls with these names (see Call.Name). Empty means all calls. It does not limit
+	// Refuse and Units.
 	Calls []string `json:"calls,omitempty"`
 	// Refuse closes the ports and all connections until the fault is lifted. If the simulator has
 	// no port of its own, its connections are cut.
@@ -41,26 +41,28 @@ type Faults struct {
 	Condition string `json:"condition,omitempty"`
 	// Units are faults of individual units. The first match applies.
 	Units []UnitFault `json:"units,omitempty"`
-	// Images are faults of individual images on a platform. The first match applies.
+	// Images makes the containers of some images fail or start slowly. The first match applies. It needs
+	// Config.Platform.
 	Images []ImageFault `json:"images,omitempty"`
-	// MissingSecrets names the Secrets that do not exist on a platform. All others exist.
+	// MissingSecrets names the Kubernetes Secrets that do not exist. All others exist. It needs Config.Platform.
 	MissingSecrets []string `json:"missing_secrets,omitempty"`
-	// Volumes is the fault of volumes on a platform.
+	// Volumes makes the persistent volumes fail. It needs Config.Platform.
 	Volumes VolumeFault `json:"volumes,omitempty"`
-	// Watches is the fault of watches on a platform.
+	// Watches makes the Kubernetes watches fail. It needs Config.Platform.
 	Watches WatchFault `json:"watches,omitempty"`
-	// SlowStats: the data grids of a platform never finish counting their objects, as on a large
-	// volume.
+	// SlowStats makes the data grids never finish counting their objects, as on a large volume. It needs
+	// Config.Platform.
 	SlowStats bool `json:"slow_stats,omitempty"`
-	// UnknownFiles: the guards of a platform can't read the files of their data grids.
+	// UnknownFiles makes the guards unable to read the files of their data grids, as if the format were unknown. It
+	// needs Config.Platform.
 	UnknownFiles bool `json:"unknown_files,omitempty"`
 	// GuardImage is the image that an agent outside a pod finds for the guards of a platform, when it connects. With an
 	// empty one there are no guards, and the tag outdated gives guards that do not report knows_changes.
 	GuardImage *string `json:"guard_image,omitempty"`
-	// Unlinked: the router of a platform's cluster has no link to the others, so its data grids copy
-	// nothing to them and get nothing from them.
+	// Unlinked disconnects the cluster's router from the routers of the other clusters, so its data grids neither send
+	// nor receive replicated objects. It needs Config.Platform.
 	Unlinked bool `json:"unlinked,omitempty"`
-	// Objects is the fault of the calls about objects on a platform.
+	// Objects makes the data grids' calls that read and write objects fail. It needs Config.Platform.
 	Objects ObjectFault `json:"objects,omitzero"`
 }
 
@@ -70,7 +72,7 @@ type UnitFault struct {
 	ID string `json:"id,omitempty"`
 	// Deployment is the key of the deployment. Over gRPC it comes from the call's metadata.
 	Deployment string `json:"deployment,omitempty"`
-	// Class as PACKAGE.CLASS.
+	// Class is a pattern for the unit's class, in the form PACKAGE.CLASS.
 	Class string `json:"class,omitempty"`
 	// Function and Image match if any function of the unit matches.
 	Function string `json:"function,omitempty"`
@@ -83,11 +85,11 @@ type UnitFault struct {
 	// the condition is in the record.
 	Condition string `json:"condition,omitempty"`
 	Message   string `json:"message,omitempty"`
-	// TimeToRunning overrides the cluster's value if it is not 0.
+	// TimeToRunning is how long the unit takes to start running. 0 means the cluster's setting.
 	TimeToRunning Duration `json:"time_to_running,omitempty"`
-	// MethodsThrow, if not empty, is the error with which the unit's methods fail on a platform.
+	// MethodsThrow, if not empty, is the error with which the unit's methods fail. It needs Config.Platform.
 	MethodsThrow string `json:"methods_throw,omitempty"`
-	// MethodsHang: its methods run, but answer only when the fault is lifted.
+	// MethodsHang makes the unit's methods run, but respond only when the fault is lifted.
 	MethodsHang bool `json:"methods_hang,omitempty"`
 }
 

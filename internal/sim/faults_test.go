@@ -74,7 +74,7 @@ func TestRefuseClosesThePorts(t *testing.T) {
 // none.
 func TestRefuseCutsWhatHangs(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	v.SetFaults(Faults{HangReply: true})
 	failed := make(chan error, 1)
 	go func() {
@@ -93,12 +93,12 @@ func TestSchedule(t *testing.T) {
 	t.Parallel()
 	down := Faults{Status: 503}
 	for name, tt := range map[string]struct {
-		steps []Step
+		steps []FaultStep
 		want  []int // after each second
 	}{
-		"repeats":          {[]Step{{Duration(2 * time.Second), down}, {Duration(time.Second), Faults{}}}, []int{503, 503, 200, 503, 503, 200, 503}},
-		"lasts at the end": {[]Step{{Duration(2 * time.Second), down}, {0, Faults{}}}, []int{503, 503, 200, 200, 200}},
-		"lasts before":     {[]Step{{Duration(time.Second), Faults{}}, {0, down}, {Duration(time.Second), Faults{}}}, []int{200, 503, 503, 503}},
+		"repeats":          {[]FaultStep{{Duration(2 * time.Second), down}, {Duration(time.Second), Faults{}}}, []int{503, 503, 200, 503, 503, 200, 503}},
+		"lasts at the end": {[]FaultStep{{Duration(2 * time.Second), down}, {0, Faults{}}}, []int{503, 503, 200, 200, 200}},
+		"lasts before":     {[]FaultStep{{Duration(time.Second), Faults{}}, {0, down}, {Duration(time.Second), Faults{}}}, []int{200, 503, 503, 503}},
 		"is none":          {nil, []int{200, 200}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestScheduleLiftsAHang(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Config{Name: "edge"})
-		s.SetSchedule(Step{Duration(time.Minute), Faults{Hang: true}}, Step{0, Faults{}})
+		s.SetSchedule(FaultStep{Duration(time.Minute), Faults{Hang: true}}, FaultStep{0, Faults{}})
 		began := time.Now()
 		code, _ := callRaw(t, s, "GET", "/api/v1/health", "")
 		if took := time.Since(began); code != 200 || took != time.Minute {
@@ -136,8 +136,8 @@ func TestScheduleLiftsAHang(t *testing.T) {
 // TestScheduleOpensAndClosesPorts follows a schedule with real ports.
 func TestScheduleOpensAndClosesPorts(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
-	v.SetSchedule(Step{Duration(200 * time.Millisecond), Faults{Refuse: true}}, Step{Duration(200 * time.Millisecond), Faults{}})
+	v := StartForTest(t, Config{Name: "edge"})
+	v.SetSchedule(FaultStep{Duration(200 * time.Millisecond), Faults{Refuse: true}}, FaultStep{Duration(200 * time.Millisecond), Faults{}})
 	answers := func() bool { _, err := get(t, v.URL()+"/api/v1/health"); return err == nil }
 	for range 3 {
 		until(t, "the port opens", answers)
@@ -172,7 +172,7 @@ func TestUnitsThatFareBadly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := New(Config{Name: "edge"})
-			if err := s.Inject(unit); err != nil {
+			if err := s.InjectUnit(unit); err != nil {
 				t.Fatal(err)
 			}
 			tt.fault.Condition, tt.fault.Message = "Down", "image cannot be pulled"
@@ -235,7 +235,7 @@ func TestHTTPFaults(t *testing.T) {
 
 func TestLostAfterAccept(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	v.SetFaults(Faults{DropReply: true, Calls: []string{"deploy"}})
 	response, err := client(t).Post(v.URL()+"/api/v1/deployments", "application/json", bytes.NewBufferString(unitJSON("u1", "cart")))
 	if err == nil {
@@ -262,7 +262,7 @@ func TestHungCallsEndWithTheCaller(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			v := StartFor(t, Config{Name: "edge"})
+			v := StartForTest(t, Config{Name: "edge"})
 			v.SetFaults(tt.faults)
 			ctx, cancel := context.WithTimeout(t.Context(), tt.patience)
 			defer cancel()
@@ -285,7 +285,7 @@ func TestFaultsAreChecked(t *testing.T) {
 			t.Errorf("%s: got no error", name)
 		}
 	}
-	if err := validateSteps([]Step{{For: -1}}); err == nil {
+	if err := validateSteps([]FaultStep{{For: -1}}); err == nil {
 		t.Error("a step of less than no time: got no error")
 	}
 }

@@ -41,7 +41,8 @@ func (s *Sim) newGRPCServer() *grpc.Server {
 	return server
 }
 
-// callGRPC runs a gRPC call through the exchange. do returns the response.
+// callGRPC runs a gRPC call with the faults, authentication and journaling that all calls share. do executes the call
+// and returns the response.
 func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, do func(call *Call) (R, Effect, error)) (R, error) {
 	x := newExchange(protocolGRPC, name, unit, metadataOf(ctx))
 	x.shown.verified = verifiedPeer(ctx)
@@ -69,7 +70,7 @@ func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, d
 		return none, statusOf(err)
 	}
 	if garbage {
-		// A field number that no message may have.
+		// Corrupt the response with an invalid protobuf field.
 		reply.ProtoReflect().SetUnknown(protoreflect.RawFields{0x07, 0xff, 0xff})
 	}
 	return reply, nil

@@ -104,8 +104,8 @@ func timeToProto(t time.Time) *crmpb.Timestamp {
 	return &crmpb.Timestamp{Seconds: t.Unix(), Nanos: int32(t.Nanosecond())}
 }
 
-// summary describes a unit as the platform's CRMs list it: the class includes its package, the
-// cluster replaces the environment, and there are only two phases.
+// summary describes a unit as the real platform's CRMs list it: the class name includes the package, the cluster's name
+// is given as the environment, and there are only two phases.
 func (s *Sim) summary(u Unit, f Faults) *crmpb.ClassRuntimeSummary {
 	record, now := s.record(u, f), s.state(u, f)
 	summary := &crmpb.ClassRuntimeSummary{
@@ -158,8 +158,8 @@ func conditionToProto(condition string) crmpb.DeploymentCondition {
 	return crmpb.DeploymentCondition_DEPLOYMENT_CONDITION_UNKNOWN
 }
 
-// topology is the data grid as a CRM sees it: a router, the grid's nodes and the
-// functions, joined to the router.
+// topology returns the cluster's network as a CRM reports it: a router, with an edge to each data grid and each
+// function.
 func (s *Sim) topology() *crmpb.TopologySnapshot {
 	router := "router::" + s.cfg.Name
 	snapshot := &crmpb.TopologySnapshot{

@@ -74,7 +74,7 @@ func wantCode(t *testing.T, what string, err error, want codes.Code) {
 // journal.
 func TestBothProtocolsShareOneState(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	c := dialGRPC(t, v)
 	var header metadata.MD
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "x-oprc-term", "3", "x-oprc-generation", "2", "x-oprc-deployment", "cart",
@@ -95,7 +95,7 @@ func TestBothProtocolsShareOneState(t *testing.T) {
 	}
 	got := v.Calls(0)[0]
 	want := Call{
-		Seq: 1, At: got.At, Order: got.Order, Name: "deploy", Protocol: "grpc", Unit: "u1", Deployment: "cart", Term: 3, Generation: 2,
+		Seq: 1, At: got.At, GlobalSeq: got.GlobalSeq, Name: "deploy", Protocol: "grpc", Unit: "u1", Deployment: "cart", Term: 3, Generation: 2,
 		CorrelationID: "abc", IdempotencyKey: "once", Traceparent: "00-1-2-01", Status: 200, Effect: EffectCreated,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -112,7 +112,7 @@ func TestBothProtocolsShareOneState(t *testing.T) {
 func TestGRPCBehavesAsThePlatformDoes(t *testing.T) {
 	t.Parallel()
 	clock := &testClock{now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
-	v := StartFor(t, Config{Name: "edge", TimeToRunning: time.Minute, Now: clock.Now})
+	v := StartForTest(t, Config{Name: "edge", TimeToRunning: time.Minute, Now: clock.Now})
 	c := dialGRPC(t, v)
 	for range 2 { // create-only: the second is accepted and changes nothing
 		if err := c.deploy(t, "Cart_1"); err != nil {
@@ -160,7 +160,7 @@ func TestGRPCBehavesAsThePlatformDoes(t *testing.T) {
 // A unit that never runs, with a status that says OK in words of its own.
 func TestGRPCStatusInOddWords(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	c := dialGRPC(t, v)
 	v.SetFaults(Faults{Units: []UnitFault{{Image: "cart:1", Condition: "Pending", Message: "looking for the image"}}})
 	if err := c.deploy(t, "u1"); err != nil {
@@ -178,7 +178,7 @@ func TestGRPCStatusInOddWords(t *testing.T) {
 
 func TestListClassRuntimesIgnoresFiltersButPages(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	c := dialGRPC(t, v)
 	for _, id := range []string{"u1", "u2", "u3"} {
 		if err := c.deploy(t, id); err != nil {
@@ -216,7 +216,7 @@ func TestListClassRuntimesIgnoresFiltersButPages(t *testing.T) {
 func TestGRPCHealthAndTopology(t *testing.T) {
 	t.Parallel()
 	clock := &testClock{now: time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)}
-	v := StartFor(t, Config{Name: "edge", Version: "2", Now: clock.Now})
+	v := StartForTest(t, Config{Name: "edge", Version: "2", Now: clock.Now})
 	c := dialGRPC(t, v)
 	if err := c.deploy(t, "u1"); err != nil {
 		t.Fatal(err)
@@ -271,7 +271,7 @@ func TestGRPCFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			tt.cfg.Name = "edge"
-			v := StartFor(t, tt.cfg)
+			v := StartForTest(t, tt.cfg)
 			if tt.cfg.Unimplemented == nil {
 				v.SetFaults(tt.faults)
 			}
@@ -286,7 +286,7 @@ func TestGRPCFaults(t *testing.T) {
 // TestStaleTermIsRefusedInBothProtocols: one memory of terms.
 func TestStaleTermIsRefusedInBothProtocols(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	c := dialGRPC(t, v)
 	if err := c.deploy(t, "u1", "x-oprc-term", "5"); err != nil {
 		t.Fatal(err)
@@ -311,7 +311,7 @@ func TestStaleTermIsRefusedInBothProtocols(t *testing.T) {
 
 func TestGRPCCapacity(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge", Capacity: 1})
+	v := StartForTest(t, Config{Name: "edge", Capacity: 1})
 	c := dialGRPC(t, v)
 	wantCode(t, "the first", c.deploy(t, "u1"), codes.OK)
 	wantCode(t, "the second", c.deploy(t, "u2"), codes.ResourceExhausted)
@@ -323,7 +323,7 @@ func TestGRPCCapacity(t *testing.T) {
 
 func TestGRPCReflection(t *testing.T) {
 	t.Parallel()
-	v := StartFor(t, Config{Name: "edge"})
+	v := StartForTest(t, Config{Name: "edge"})
 	stream, err := reflectionpb.NewServerReflectionClient(dialGRPC(t, v).conn).ServerReflectionInfo(t.Context())
 	if err != nil {
 		t.Fatal(err)

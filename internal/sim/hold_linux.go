@@ -21,8 +21,7 @@ func holdPort(addr net.Addr) (release func()) {
 	if err != nil {
 		return none
 	}
-	// Listeners set this too: connections that were cut may linger, and must not prevent listening
-	// again.
+	// Set SO_REUSEADDR, as listeners do. Connections that were cut may linger, and must not prevent listening again.
 	err = syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 	if err == nil {
 		err = syscall.Bind(socket, at)

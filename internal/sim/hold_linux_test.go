@@ -11,7 +11,7 @@ import (
 // receive the cluster's calls.
 func TestRefusingPortIsNobodyElses(t *testing.T) {
 	t.Parallel()
-	v, other := StartFor(t, Config{Name: "edge"}), StartFor(t, Config{Name: "other"})
+	v, other := StartForTest(t, Config{Name: "edge"}), StartForTest(t, Config{Name: "other"})
 	port, err := net.ResolveTCPAddr("tcp", v.addrs.HTTP)
 	if err != nil {
 		t.Fatal(err)

@@ -4,5 +4,6 @@ package sim
 
 import "net"
 
-// holdPort does nothing, so another process may get the port.
+// holdPort does nothing on this operating system, so another process may take the port while the simulator is not
+// listening.
 func holdPort(net.Addr) (release func()) { return func() {} }

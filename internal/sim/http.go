@@ -16,7 +16,7 @@ import (
 
 const maxBody = 4 << 20
 
-// callHandler serves one call of the contract.
+// callHandler serves one call of the CRM's HTTP API.
 type callHandler func(s *Sim, r *http.Request, call *Call, body []byte) (answer, error)
 
 // routes are shared by all simulators, because one process may have thousands. The request's
@@ -34,10 +34,10 @@ var routes = sync.OnceValue(func() http.Handler {
 	return mux
 })
 
-// asked is the key of the simulator in a request's context.
-type asked struct{}
+// simContextKey is the key of the simulator in a request's context.
+type simContextKey struct{}
 
-func simOf(r *http.Request) *Sim { return r.Context().Value(asked{}).(*Sim) }
+func simOf(r *http.Request) *Sim { return r.Context().Value(simContextKey{}).(*Sim) }
 
 // ServeHTTP implements http.Handler.
 func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -46,7 +46,7 @@ func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, asRefusal(err))
 		return
 	}
-	r = r.WithContext(context.WithValue(r.Context(), asked{}, s))
+	r = r.WithContext(context.WithValue(r.Context(), simContextKey{}, s))
 	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	if s.platform != nil {
 		platformRoutes().ServeHTTP(w, r)
@@ -55,8 +55,8 @@ func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	routes().ServeHTTP(w, r)
 }
 
-// contract wraps a handler with the steps that all calls share: the body limit, the exchange and
-// the JSON encoding.
+// contract wraps a handler with the steps that all calls of the CRM API share: reading the body, faults,
+// authentication, journaling and the JSON encoding.
 func contract(name string, handle callHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := simOf(r)

@@ -12,19 +12,19 @@ type Call struct {
 	// Seq numbers the calls from 1.
 	Seq uint64    `json:"seq"`
 	At  time.Time `json:"at"`
-	// Order sorts the calls to all simulators of a process. At can't: in synthetic time, a call and
-	// the call that it causes may have the same time.
-	Order uint64 `json:"-"`
+	// GlobalSeq orders the calls across all simulators of a process. At is not enough for that, because in synthetic
+	// time a call and the call that it causes may have the same timestamp.
+	GlobalSeq uint64 `json:"-"`
 	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService)
 	// and topology. Calls to a platform's Kubernetes are kube-get, kube-list, kube-patch or
-	// kube-delete. The execution of a method is invoke. See also ObjectHeld.
+	// kube-delete. The execution of a method is invoke. See also BlockedObjectCall.
 	Name string `json:"name"`
 	// Protocol is http, grpc or kubernetes.
 	Protocol string `json:"protocol"`
 	// Unit and Deployment are empty where the call names none.
 	Unit       string `json:"unit,omitempty"`
 	Deployment string `json:"deployment,omitempty"`
-	// Object is what a call to Kubernetes is about, as deployments/NAME.
+	// Object is the Kubernetes object that the call is about, such as deployments/NAME.
 	Object         string `json:"object,omitempty"`
 	Term           uint64 `json:"term,omitempty"`
 	Generation     uint64 `json:"generation,omitempty"`
@@ -58,7 +58,7 @@ func (j *journal) add(call Call) {
 	defer j.mu.Unlock()
 	j.last++
 	j.counts[call.Name]++
-	call.Seq, call.Order = j.last, lastOrder.Add(1)
+	call.Seq, call.GlobalSeq = j.last, lastOrder.Add(1)
 	if len(j.calls) >= 2*j.size {
 		j.calls = append(j.calls[:0], j.calls[len(j.calls)-j.size+1:]...)
 	}
@@ -75,7 +75,7 @@ func (j *journal) since(seq uint64) []Call {
 	return append([]Call{}, j.calls[begin:]...)
 }
 
-// Calls returns the calls after seq that are still remembered, oldest first.
+// Calls returns the calls with a Seq above seq that the journal still holds, oldest first.
 func (s *Sim) Calls(seq uint64) []Call { return s.journal.since(seq) }
 
 // Counts returns the number of calls by name, including calls that the journal has dropped.

@@ -15,8 +15,8 @@ type KubeAccess struct {
 	// Server is its URL.
 	Server string
 	Auth   Auth
-	// Authorities are the PEM certificates that verify the server's certificate.
-	Authorities []byte
+	// CACertificates are the PEM certificates that verify the server's certificate.
+	CACertificates []byte
 }
 
 // WriteKubeconfig writes a kubeconfig for kubectl and client-go, with a context for each cluster.
@@ -30,8 +30,8 @@ func WriteKubeconfig(path string, all ...KubeAccess) error {
 			config["current-context"] = a.Name
 		}
 		cluster, user := named{"server": a.Server}, named{}
-		if len(a.Authorities) > 0 {
-			cluster["certificate-authority-data"] = a.Authorities // as base64
+		if len(a.CACertificates) > 0 {
+			cluster["certificate-authority-data"] = a.CACertificates // as base64
 		}
 		if a.Auth.Token != "" {
 			user["token"] = a.Auth.Token
@@ -59,7 +59,7 @@ func (s *Sim) KubeAccess(server string) KubeAccess {
 	if s.cfg.TLS != nil {
 		for _, certificate := range s.cfg.TLS.Certificates {
 			for _, der := range certificate.Certificate {
-				access.Authorities = append(access.Authorities, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
+				access.CACertificates = append(access.CACertificates, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 			}
 		}
 	}

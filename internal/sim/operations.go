@@ -7,8 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The operations behind the calls of both protocols; the protocols only translate. The caller holds
-// commitMu.
+// This file implements the operations that the HTTP and gRPC handlers share. The caller holds commitMu.
 
 // deploy accepts a unit.
 func (s *Sim) deploy(call *Call, unit model.DeploymentUnit) (Effect, error) {

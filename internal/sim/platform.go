@@ -13,17 +13,17 @@ import (
 // A simulator with a Config.Platform behaves like the real platform; see package platform. Its CRM
 // speaks only gRPC and ignores terms. On the HTTP port it serves the API server of its Kubernetes.
 type (
-	// Platform is what the clusters of one platform share.
+	// Platform models the real Object-as-a-Service platform. It holds the state that its simulated clusters share.
 	Platform = platform.Platform
 	// PlatformConfig describes a Platform.
 	PlatformConfig = platform.Config
-	// PlatformDelays are the delays of a Platform.
+	// PlatformDelays says how long the steps of a simulated Platform take, such as the start of a pod.
 	PlatformDelays = platform.Delays
 	// Gateway is how clients reach the objects of a cluster.
 	Gateway = platform.Gateway
 	// VolumeFault is a fault of the volumes in a cluster.
 	VolumeFault = platform.VolumeFault
-	// Losses are what the clients of a class have lost.
+	// Losses counts the objects and writes of a class that the simulated platform has lost.
 	Losses = platform.Losses
 )
 
@@ -38,25 +38,24 @@ func (s *Sim) Gateway() Gateway {
 	return s.platform.Gateway()
 }
 
-// ImageFault is a fault of the images on a platform that match a pattern (see path.Match).
+// ImageFault makes the containers of the images that match a pattern (see path.Match) fail or start slowly.
 type ImageFault struct {
 	Image string `json:"image"`
-	// Waiting is why their containers do not start: ImagePullBackOff, CrashLoopBackOff,
-	// Unschedulable (no node has room), FailedCreate (a quota), or another Kubernetes reason.
-	// Message is the accompanying message.
-	Waiting string `json:"waiting,omitempty"`
-	Message string `json:"message,omitempty"`
-	// Boot is the time from the start of a container until it answers, in the
+	// WaitingReason is why the containers do not start: ImagePullBackOff, CrashLoopBackOff, Unschedulable (no node has
+	// room), FailedCreate (a quota), or another Kubernetes reason. Message is the accompanying message.
+	WaitingReason string `json:"waiting,omitempty"`
+	Message       string `json:"message,omitempty"`
+	// BootTime is the time from the start of a container until it answers, in the
 	// platform's time.
-	Boot Duration `json:"boot,omitempty"`
-	// Private: they can only be pulled with a pull secret that exists.
+	BootTime Duration `json:"boot,omitempty"`
+	// Private means that the images can only be pulled with a pull secret that exists.
 	Private bool `json:"private,omitempty"`
 }
 
 func (s *Sim) image(name string) platform.Image {
 	for _, f := range s.faults.get().Images {
 		if matches(f.Image, name) {
-			return platform.Image{Waiting: f.Waiting, Message: f.Message, Boot: time.Duration(f.Boot), Private: f.Private}
+			return platform.Image{WaitingReason: f.WaitingReason, Message: f.Message, BootTime: time.Duration(f.BootTime), Private: f.Private}
 		}
 	}
 	return platform.Image{}
@@ -67,7 +66,7 @@ func (s *Sim) missing(secret string) bool {
 }
 
 func (f ImageFault) validate() error {
-	if f.Boot < 0 {
+	if f.BootTime < 0 {
 		return errors.New("boot must not be negative")
 	}
 	_, err := path.Match(f.Image, "")
@@ -98,7 +97,7 @@ func (s *Sim) platformDeploy(unit model.DeploymentUnit) (Effect, error) {
 // DeleteObject deletes an object in the cluster's Kubernetes behind the control plane's back, as a
 // kubectl user would. kind is deployments, pods or classruntimes.
 func (s *Sim) DeleteObject(kind, name string) error {
-	_, err := s.platform.API(platform.Request{Verb: "delete", Kind: kind, Name: name, Grace: -1})
+	_, err := s.platform.HandleAPIRequest(platform.Request{Verb: "delete", Kind: kind, Name: name, GracePeriodSeconds: -1})
 	return err
 }
 
@@ -111,10 +110,11 @@ func (s *Sim) EvictGrid(id string) error { return s.platform.EvictGrid(id) }
 // ReplaceDisk empties all volumes, and restarts their data grids.
 func (s *Sim) ReplaceDisk() { s.platform.MountDisk(nil) }
 
-// CopyDisk restarts the data grids on volumes, and returns the files that they had in between.
+// CopyDisk stops the data grids that run on volumes, copies the volumes' files, and starts the data grids again. It
+// returns the copy.
 func (s *Sim) CopyDisk() platform.DiskImage { return s.platform.CopyDisk() }
 
-// MountDisk is ReplaceDisk for a disk that has some files.
+// MountDisk replaces the contents of all volumes with a copy from CopyDisk, and restarts their data grids.
 func (s *Sim) MountDisk(image platform.DiskImage) { s.platform.MountDisk(image) }
 
 // RotateSecret gives a Secret new values, which only containers that start later see.

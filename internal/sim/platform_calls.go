@@ -15,11 +15,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// callStatuses are the statuses of a method by their numbers.
+// callStatuses lists the result statuses of a method call, indexed by their number on the wire.
 var callStatuses = []model.CallStatus{model.CallOkay, model.CallInvalidRequest, model.CallAppError, model.CallSystemError}
 
-// throwsByTag returns the error of a unit's methods if one of its images has the tag throws, or "". So a
-// reader of the manual can try a bad version without setting a fault.
+// throwsByTag returns the error with which a unit's methods fail if one of its images has the tag "throws", or "". This
+// lets a reader of the documentation try a bad release without injecting a fault.
 func throwsByTag(unit *model.DeploymentUnit) string {
 	for _, f := range unit.Functions {
 		if c := f.ProvisionConfig; c != nil && c.ContainerImage != nil && strings.HasSuffix(*c.ContainerImage, ":throws") {
@@ -44,7 +44,7 @@ func (s *Sim) serveCall(ctx context.Context, f forward, encoded []byte) ([]messa
 	x := &exchange{call: Call{Name: callInvoke, Protocol: protocolKube, Unit: f.grid.Unit, Object: "pods/" + f.pod}, shown: f.caller}
 	x.do = func(*Call) (_ answer, err error) {
 		if text := cmp.Or(s.faults.get().of(&unit.Unit).MethodsThrow, throwsByTag(&unit.Unit)); text != "" {
-			result = platform.Failed(model.CallAppError, text)
+			result = platform.FailedResult(model.CallAppError, text)
 		} else {
 			result, err = f.grid.Call(collection, call)
 		}
@@ -64,7 +64,7 @@ func (s *Sim) serveCall(ctx context.Context, f forward, encoded []byte) ([]messa
 		case http.StatusBadGateway, http.StatusServiceUnavailable:
 			code = codes.Unavailable
 		}
-		return nil, status.Errorf(code, "%s (%s)", refused.message, platform.Simulated)
+		return nil, status.Errorf(code, "%s (%s)", refused.message, platform.SimulatedNotice)
 	}
 	if err == nil {
 		err = s.faults.hang(ctx, callInvoke, func(faults Faults) bool { return faults.of(&unit.Unit).MethodsHang })

@@ -18,7 +18,7 @@ func TestCallsFailAsInTheDataGrid(t *testing.T) {
 		after                   time.Duration
 		want                    string
 	}{
-		{good, "add", "null", time.Minute, `OKAY {"simulated":"` + platform.Simulated},
+		{good, "add", "null", time.Minute, `OKAY {"simulated":"` + platform.SimulatedNotice},
 		{good, "add", "", time.Minute, "SYSTEM_ERROR"},
 		{good, "add", "null", 0, "the shard is not open"},
 		{good, "none", "null", time.Minute, "WASM module not loaded for fn_id=none"},

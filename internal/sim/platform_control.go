@@ -45,7 +45,7 @@ func addPlatformControl(mux *http.ServeMux) {
 		return s.Gateway().Invoke(r.PathValue("class"), r.PathValue("id"), r.PathValue("name"))
 	})
 	control("GET /sim/losses", func(s *Sim, _ *http.Request) (any, error) {
-		return lossesBody{s.cfg.Platform.AllLost(), s.cfg.Platform.Ended()}, nil
+		return lossesBody{s.cfg.Platform.AllLost(), s.cfg.Platform.EndedGrids()}, nil
 	})
 	control("POST /sim/gateway/restart", func(s *Sim, _ *http.Request) (any, error) {
 		s.Gateway().Restart()

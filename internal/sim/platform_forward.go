@@ -26,19 +26,21 @@ const (
 	// maxGridRequest is the size of the largest request that a data grid or a gateway takes. Answers
 	// have no limit.
 	maxGridRequest = 4 << 20
-	// maxRead is how much the simulator reads of a request to refuse it in the data grid's words.
+	// maxRead is the largest request that the simulator's gRPC server reads. It exceeds maxGridRequest, so that an
+	// oversized request is refused with the real data grid's error message.
 	maxRead = 256 << 20
 )
 
-// forward is a port-forward. It reaches one process of a data grid, and never its successor.
+// forward is a port-forward to a data grid. It is tied to one process, and does not reach the new process after a
+// restart.
 type forward struct {
 	pod    string
 	grid   platform.Process
-	caller shown
+	caller callerCredentials
 }
 
-// serveForward forwards the port of a pod. Only those of the gateway, of a guard and of a data grid are open;
-// the last one answers queries about objects, and calls.
+// serveForward serves a Kubernetes port-forward to a pod. Only the ports of the gateway, of a guard and of a data grid
+// are open. A data grid answers requests for objects, and method calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
@@ -83,7 +85,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 
 // serveGrid responds like a data grid until the connection closes, the data grid ends or ctx is done.
 func (s *Sim) serveGrid(ctx context.Context, f forward, conn net.Conn) {
-	listener := tunnel.ListenOn(conn)
+	listener := tunnel.NewSingleConnListener(conn)
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.MaxRecvMsgSize(maxRead), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
 		if err := call.RecvMsg(&request); err != nil {
@@ -128,7 +130,7 @@ func (s *Sim) answerGrid(ctx context.Context, f forward, method string, request 
 		}
 		return gridStats(f.grid)
 	case name == "Capabilities":
-		reports, err := f.grid.ReportsPipeline()
+		reports, err := f.grid.HasEventPipeline()
 		return []message{message{}.optional(4, protowire.EncodeBool(reports))}, err
 	case method == "/oprc.OprcFunction/InvokeFn", method == "/oprc.OprcFunction/InvokeObj":
 		return s.serveCall(ctx, f, request)

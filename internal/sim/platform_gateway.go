@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxGatewayPage is the most objects that a gateway lists at once.
+// maxGatewayPage is the maximum number of objects that a gateway lists in one response.
 const maxGatewayPage = 1000
 
 // addGateway adds the routes of the platform's gateway for objects. They speak only JSON.
@@ -68,7 +68,7 @@ func gatewayList(w http.ResponseWriter, r *http.Request, shard platform.Shard) e
 		return fmt.Errorf("invalid cursor encoding: %w", err)
 	}
 	limit, _ := strconv.ParseUint(query.Get("limit"), 10, 32) // 0 is the default
-	// The gateway drops the error of a listing, so that it looks like an empty partition.
+	// Like the real gateway, ignore the error of a listing, so that a failure looks like an empty partition.
 	page, next, _ := shard.List(query.Get("prefix"), string(cursor), int(min(limit, maxGatewayPage)))
 	objects := []listed{}
 	for _, o := range page {
@@ -82,7 +82,7 @@ func gatewayList(w http.ResponseWriter, r *http.Request, shard platform.Shard) e
 	return nil
 }
 
-// gatewayObject is an ObjData in JSON.
+// gatewayObject is the JSON form of the platform's protobuf message for an object, ObjData.
 type gatewayObject struct {
 	Metadata map[string]any          `json:"metadata"`
 	Event    *model.ObjectTriggers   `json:"event"`

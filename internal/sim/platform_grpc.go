@@ -16,7 +16,7 @@ type platformService struct {
 	sim *Sim
 }
 
-// platformRefusal converts an error of package platform for the exchange.
+// platformRefusal converts a *platform.Refusal into this package's error response. It returns other errors unchanged.
 func platformRefusal(err error) error {
 	var r *platform.Refusal
 	if !errors.As(err, &r) {
@@ -97,7 +97,7 @@ func (d platformService) GetClassRuntime(ctx context.Context, req *crmpb.GetClas
 	})
 }
 
-// summary is a unit as these CRMs list it.
+// summary describes a unit as the real platform's CRMs list it.
 func (d platformService) summary(u platform.Unit) *crmpb.ClassRuntimeSummary {
 	created, name, message := u.Accepted.UTC().Format(time.RFC3339), d.sim.cfg.Name, u.Message
 	condition, phase := crmpb.DeploymentCondition_DEPLOYING, crmpb.DeploymentPhase_RESOURCE_PROVISIONING

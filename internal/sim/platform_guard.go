@@ -18,9 +18,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A simulated guard runs the real server of objects, over the objects in the simulator's memory.
+// A simulated guard runs the real guard's object server (package guarded) on the objects in the simulator's memory.
 
-// guardServer is that of one process of a data grid. users counts the port-forwards that keep it.
+// guardServer is the guard's object server for one data grid process. users counts the port-forwards that keep the
+// server open.
 type guardServer struct {
 	*guarded.Server
 	users int
@@ -32,10 +33,10 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 	if _, err := conn.Read(question); err != nil {
 		return
 	}
-	disk, space, id, err := grid.Guard()
+	disk, space, id, err := grid.GuardReport()
 	report := tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: true, KnowsChanges: !grid.GuardIsOutdated()}
-	if note, written := grid.Note(); note != "" {
-		report.Written = fmt.Sprint(written)
+	if note, written := grid.ChangeCheckpoint(); note != "" {
+		report.WriteFingerprint = fmt.Sprint(written)
 	}
 	if err != nil || json.NewEncoder(conn).Encode(report) != nil {
 		return
@@ -48,12 +49,14 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 	defer s.useGuard(grid, -1)
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	server.Serve(conn)
-	// A session outlasts its port-forward, but not the simulator.
-	for wait.For(ctx, time.Second) && server.Idle() == 0 {
+	// Keep the server open while it has active sessions, because a session can resume on a new port-forward. Stop
+	// waiting when the simulator stops.
+	for wait.For(ctx, time.Second) && server.IdleTime() == 0 {
 	}
 }
 
-// useGuard changes the number of a server's users. The last one closes it.
+// useGuard adds more, which may be negative, to the reference count of a data grid's guard server. It creates the
+// server if necessary, and closes it when the count reaches 0.
 func (s *Sim) useGuard(grid platform.Process, more int) *guarded.Server {
 	s.mu.Lock()
 	if s.guards == nil {
@@ -78,21 +81,21 @@ type guardSource struct {
 	grid platform.Process
 }
 
-func (guardSource) LacksRoom() bool { return false }
+func (guardSource) IsLowOnSpace() bool { return false }
 
 func (g guardSource) Ledger() string {
-	disk, _, _, _ := g.grid.Guard() // SetLedger reports that the process has ended
+	disk, _, _, _ := g.grid.GuardReport() // SetLedger reports that the process has ended
 	return disk.Published
 }
 
 func (g guardSource) SetLedger(text string) error { return asGridError(g.grid.SetLedger(text)) }
 
-func (g guardSource) Note() string {
-	text, _ := g.grid.Note()
+func (g guardSource) EpochNote() string {
+	text, _ := g.grid.ChangeCheckpoint()
 	return text
 }
 
-func (g guardSource) SetNote(text string) error { return asGridError(g.grid.SetNote(text)) }
+func (g guardSource) SetEpochNote(text string) error { return asGridError(g.grid.SetEpochNote(text)) }
 
 func (g guardSource) Changes(ctx context.Context, of guarded.Shard, _ uint64) (guarded.Snapshot, error) {
 	return g.Snapshot(ctx, of)
@@ -125,7 +128,7 @@ func (g guardSource) Snapshot(_ context.Context, of guarded.Shard) (guarded.Snap
 type localShard struct {
 	guardSource
 	of platform.Shard
-	// last is the number of the last write before the snapshot.
+	// last is the sequence number of the last write before the snapshot.
 	last uint64
 }
 
@@ -142,7 +145,7 @@ func (l localShard) Scan(first string, visit func(guarded.Stored) error) error {
 		for _, r := range page {
 			o := objectOf(r.ID, r.Contents)
 			if err := visit(guarded.Stored{
-				Object: o, Exists: !r.Deleted, IsDeleted: r.Deleted, IsTooLarge: o.Size() > model.MaxObjectBytes, Version: uint64(r.Version), EntryCount: uint64(len(o.Entries)), Sequence: r.Write,
+				Object: o, Exists: !r.Deleted, IsDeleted: r.Deleted, IsTooLarge: o.Size() > model.MaxObjectBytes, Version: uint64(r.Version), EntryCount: uint64(len(o.Entries)), Sequence: r.Sequence,
 			}); err != nil {
 				return err
 			}
@@ -175,7 +178,7 @@ func (l localShard) DeleteEntries(ctx context.Context, id string, keys []string)
 	return l.call(ctx, "BatchSetValues", func() error { return l.of.BatchSetValues(id, nil, keys, nil) })
 }
 
-// call applies the ObjectFault first.
+// call applies the injected ObjectFault, and then runs do.
 func (l localShard) call(ctx context.Context, method string, do func() error) error {
 	err := l.sim.beforeObjects(ctx, l.grid.Unit, method)
 	if err == nil {
@@ -184,7 +187,7 @@ func (l localShard) call(ctx context.Context, method string, do func() error) er
 	return asGridError(err)
 }
 
-// asGridError gives an error the code that objects.Shard describes.
+// asGridError converts an error to a model.Error with the code that the objects.Shard interface requires.
 func asGridError(err error) error {
 	if refused, is := errors.AsType[*platform.Refusal](err); is {
 		return model.Errorf(model.CodeClusterFailed, "the data grid refused the call: %s", refused.Message)

@@ -35,7 +35,7 @@ func (l platformListener) Accept() (net.Conn, error) {
 	}
 }
 
-// isMethod distinguishes plain HTTP from TLS.
+// isMethod reports whether the first bytes of a connection look like an HTTP method, and so not like TLS.
 func isMethod(first []byte) bool {
 	return !bytes.ContainsFunc(first, func(r rune) bool { return r < 'A' || r > 'Z' })
 }

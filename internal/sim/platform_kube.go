@@ -38,7 +38,8 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 	return mux
 })
 
-// serveNamespace serves the cluster's namespace. Its uid follows from its name, and so outlasts a restart.
+// serveNamespace serves the cluster's Namespace object. Its uid is derived from its name, so it stays the same after a
+// restart.
 func serveNamespace(w http.ResponseWriter, r *http.Request) {
 	name, image := simOf(r).cfg.Name, cmp.Or(simOf(r).faults.get().GuardImage, new("oprc-pm:simulated"))
 	writeJSON(w, http.StatusOK, map[string]any{"kind": "Namespace", "apiVersion": "v1", "metadata": map[string]any{
@@ -79,7 +80,7 @@ func serveRights(w http.ResponseWriter, r *http.Request) {
 // releases.
 func serveSchema(w http.ResponseWriter, r *http.Request) {
 	properties := map[string]any{}
-	if simOf(r).faults.get().Volumes != platform.OldRelease {
+	if simOf(r).faults.get().Volumes != platform.OldPlatformRelease {
 		properties["zenoh_mode"] = map[string]any{"type": "string"}
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"properties": properties})
@@ -123,7 +124,7 @@ func noKubeRoute(w http.ResponseWriter, _ *http.Request) {
 	kubeRefuse(w, &refusal{http.StatusNotFound, "NotFound", "the server could not find the requested resource"})
 }
 
-// kubeKinds are the kinds that each group of the API server has.
+// kubeKinds maps each resource that the API server has to the path prefix of its API group.
 var kubeKinds = map[string]string{
 	"classruntimes": "/apis/oaas.io/", "deployments": "/apis/apps/", "replicasets": "/apis/apps/", "pods": "/api/v1/", "persistentvolumeclaims": "/api/v1/",
 }
@@ -140,11 +141,11 @@ func serveKube(w http.ResponseWriter, r *http.Request) {
 	s, name := simOf(r), r.PathValue("name")
 	request := platform.Request{
 		Kind: r.PathValue("kind"), Name: name, Selector: r.URL.Query().Get("labelSelector"),
-		Manager: r.URL.Query().Get("fieldManager"), Force: r.URL.Query().Get("force") == "true", Grace: -1,
+		FieldManager: r.URL.Query().Get("fieldManager"), Force: r.URL.Query().Get("force") == "true", GracePeriodSeconds: -1,
 	}
 	request.ContentType, _, _ = strings.Cut(r.Header.Get("Content-Type"), ";")
 	if seconds, err := strconv.Atoi(r.URL.Query().Get("gracePeriodSeconds")); err == nil {
-		request.Grace = seconds
+		request.GracePeriodSeconds = seconds
 	}
 	call := ""
 	switch {
@@ -187,7 +188,7 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"kind":<<<`) // the caller may have disconnected
 	default:
-		// Encoding is much of a large farm's work, and encoding/json would also sort the members.
+		// Use the faster JSON encoder, because encoding is a large part of the work when many clusters are simulated.
 		body, _ := fastjson.Marshal(reply.body, likeKubernetes) // it came from JSON
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
@@ -196,7 +197,7 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 	}
 }
 
-// likeKubernetes gives equal objects equal bytes, as an API server does.
+// likeKubernetes holds the JSON options that encode equal objects to equal bytes, as an API server does.
 var likeKubernetes = fastjson.JoinOptions(fastjson.Deterministic(true),
 	fastjson.FormatNilMapAsNull(true), fastjson.FormatNilSliceAsNull(true), jsontext.AllowInvalidUTF8(true))
 
@@ -204,7 +205,7 @@ func (s *Sim) callKube(call *Call, namespace string, request platform.Request) (
 	if namespace != s.cfg.Name {
 		return answer{}, &refusal{http.StatusForbidden, "Forbidden", request.Kind + " is forbidden: there are no rights in namespace " + strconv.Quote(namespace)}
 	}
-	result, err := s.platform.API(request)
+	result, err := s.platform.HandleAPIRequest(request)
 	call.Unit = result.Unit
 	if refused := (*platform.Refusal)(nil); errors.As(err, &refused) {
 		return answer{}, &refusal{refused.Status, refused.Reason, refused.Message}

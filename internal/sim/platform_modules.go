@@ -29,13 +29,15 @@ func (s *Sim) download(ctx context.Context) {
 		if !found {
 			return
 		}
-		// The caller only lends its goroutine: the data grid must not fail because that caller left.
+		// Ignore the cancellation of ctx. The caller only lends its goroutine, and the data grid's download must not
+		// fail because that caller disconnected.
 		start, failure := s.fetchModule(context.WithoutCancel(ctx), d.URL)
-		s.platform.Downloaded(d, start, failure)
+		s.platform.FinishDownload(d, start, failure)
 	}
 }
 
-// fetchModule returns the first bytes of a module, or the data grid's words for a failure.
+// fetchModule downloads a WebAssembly module and returns its first bytes. On failure, it returns the error message that
+// a real data grid would log.
 func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, failure string) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
@@ -45,7 +47,7 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 		return nil, unreachable
 	}
 	if s.madeUp(request.URL) {
-		return []byte(platform.ModuleStart), ""
+		return []byte(platform.ComponentHeader), ""
 	}
 	client := http.Client{Transport: &http.Transport{DialContext: s.cfg.Network.DialContext, DisableKeepAlives: true}, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) >= maxRedirects || s.madeUp(next.URL) {
@@ -61,8 +63,8 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 	if response.StatusCode/100 != 2 {
 		return nil, fmt.Sprintf("HTTP %s fetching WASM module from %s", response.Status, address)
 	}
-	if start, err = io.ReadAll(io.LimitReader(response.Body, int64(len(platform.ModuleStart)))); err == nil {
-		// A data grid has no time limit, so a download that is only slow counts as whole.
+	if start, err = io.ReadAll(io.LimitReader(response.Body, int64(len(platform.ComponentHeader)))); err == nil {
+		// A real data grid has no download timeout, so a download that merely hits ours counts as complete.
 		if _, err = io.Copy(io.Discard, response.Body); err == nil || ctx.Err() != nil {
 			return start, ""
 		}
@@ -73,8 +75,8 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 // exampleDomains are reserved for examples and tests (RFC 2606).
 var exampleDomains = []string{".example", ".test", ".invalid", ".example.com", ".example.net", ".example.org"}
 
-// madeUp reports whether a module counts as downloaded without a request: its host is an example,
-// or the simulator belongs to a test and the host is not this machine.
+// madeUp reports whether the simulator pretends to download a module, without sending a request. It does so for example
+// domains and, in tests, for every host but this machine.
 func (s *Sim) madeUp(address *url.URL) bool {
 	host := strings.TrimSuffix(strings.ToLower(address.Hostname()), ".")
 	if ip, _ := netip.ParseAddr(host); ip.IsLoopback() || host == "localhost" {

@@ -46,10 +46,10 @@ func moduleServer(t *testing.T) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/good.wasm":
-			_, _ = io.WriteString(w, platform.ModuleStart+"code")
+			_, _ = io.WriteString(w, platform.ComponentHeader+"code")
 		case "/cut.wasm":
 			w.Header().Set("Content-Length", "100")
-			_, _ = io.WriteString(w, platform.ModuleStart+"code")
+			_, _ = io.WriteString(w, platform.ComponentHeader+"code")
 		case "/page.wasm":
 			_, _ = io.WriteString(w, "<html>")
 		default:

@@ -10,21 +10,21 @@ import (
 	"github.com/oprc/oprc-pm/internal/sim/platform"
 )
 
-// objectCall is a call of the DataService about the objects of a shard. It first reads its request,
-// and returns what to do if that was whole. The result is the messages of the answer.
+// objectCall implements one method of a data grid's gRPC DataService. It decodes the request, and returns a function
+// that executes it and returns the response messages. The caller runs that function only if the request was valid.
 type objectCall func(shard platform.Shard, request fields) func() ([]message, error)
 
-// objectCalls are by the names of their methods. Each request begins with the collection (1) and the
-// partition (2).
+// objectCalls maps the DataService's method names to their implementations. In each request, protobuf field 1 is the
+// collection and field 2 is the partition.
 var objectCalls = map[string]objectCall{
 	"Get": getObject, "Set": setObject, "Delete": deleteObject,
 	"GetValue": getValue, "BatchSetValues": batchSetValues, "ListObjects": listObjects,
 }
 
-// emptyAnswer is the answer of a write.
+// emptyAnswer is the response to a write: one empty message.
 var emptyAnswer = []message{nil}
 
-// serveObjects answers a call about objects. An error is a status of gRPC, or platform.ErrEnded.
+// serveObjects executes a call that reads or writes objects. An error is a gRPC status or platform.ErrEnded.
 func serveObjects(grid platform.Process, call objectCall, encoded []byte) ([]message, error) {
 	var damaged error
 	request := fields{encoded, &damaged}
@@ -115,7 +115,7 @@ func listObjects(shard platform.Shard, request fields) func() ([]message, error)
 	}
 }
 
-// gridStats answers Stats.
+// gridStats serves the DataService's Stats method, which returns the object count of each shard.
 func gridStats(grid platform.Process) ([]message, error) {
 	shards, err := grid.Stats()
 	var m message

@@ -160,7 +160,7 @@ func TestObjectOutgrowsTheLargestRequest(t *testing.T) {
 // held sets a fault that holds the second Set, and returns where the result of that call arrives.
 func (g gridClient) held() <-chan error {
 	g.t.Helper()
-	g.SetFaults(Faults{Objects: ObjectFault{Method: "Set", After: 1, Hold: true}})
+	g.SetFaults(Faults{Objects: ObjectFault{Method: "Set", AfterCalls: 1, Block: true}})
 	if err := g.set("first", "a", 1); err != nil {
 		g.t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func (g gridClient) held() <-chan error {
 	go func() { result <- g.set("second", "a", 1) }()
 	again := time.NewTicker(time.Millisecond)
 	defer again.Stop()
-	for g.Counts()[ObjectHeld] == 0 {
+	for g.Counts()[BlockedObjectCall] == 0 {
 		select {
 		case err := <-result:
 			g.t.Fatalf("the call was not held: %v", err)
@@ -188,7 +188,7 @@ func TestHeldCallEndsWithItsPortForward(t *testing.T) {
 		want codes.Code
 	}{
 		"released": {func(g gridClient) error { g.SetFaults(Faults{}); return nil }, codes.OK},
-		"cut":      {func(g gridClient) error { g.SetFaults(Faults{Objects: ObjectFault{Cut: true}}); return nil }, codes.Unavailable},
+		"cut":      {func(g gridClient) error { g.SetFaults(Faults{Objects: ObjectFault{Disconnect: true}}); return nil }, codes.Unavailable},
 		"refused":  {func(g gridClient) error { g.SetFaults(Faults{Refuse: true}); return nil }, codes.Unavailable},
 		"crashed":  {func(g gridClient) error { return g.CrashGrid("u1") }, codes.Unavailable},
 		"evicted":  {func(g gridClient) error { return g.EvictGrid("u1") }, codes.Unavailable},

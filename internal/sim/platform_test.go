@@ -23,7 +23,7 @@ import (
 func startPlatform(t *testing.T) (*Server, *testClock) {
 	t.Helper()
 	clock := &testClock{now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
-	return StartFor(t, Config{Name: "edge", Now: clock.Now, Platform: NewPlatform(PlatformConfig{Now: clock.Now})}), clock
+	return StartForTest(t, Config{Name: "edge", Now: clock.Now, Platform: NewPlatform(PlatformConfig{Now: clock.Now})}), clock
 }
 
 // kube makes a call to the API server of a cluster.
@@ -213,8 +213,8 @@ func TestFarmOfAPlatform(t *testing.T) {
 // A unit whose data grid is paused keeps every object through all changes.
 func TestPlatformUnderLoad(t *testing.T) {
 	t.Parallel()
-	platform := NewPlatform(PlatformConfig{Second: time.Millisecond})
-	v := StartFor(t, Config{Name: "edge", Platform: platform})
+	platform := NewPlatform(PlatformConfig{SecondLength: time.Millisecond})
+	v := StartForTest(t, Config{Name: "edge", Platform: platform})
 	if err := dialGRPC(t, v).deploy(t, "u1"); err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +246,7 @@ func TestPlatformUnderLoad(t *testing.T) {
 		if status, answer := kube(t, v, "PATCH", "/apis/oaas.io/v1alpha1/namespaces/edge/classruntimes/u1", body, "Content-Type", "application/merge-patch+json"); status != 200 {
 			t.Errorf("change: got %d %v", status, answer)
 		}
-		v.SetFaults(Faults{Images: []ImageFault{{Image: "cart:1*", Boot: Duration(time.Second)}}})
+		v.SetFaults(Faults{Images: []ImageFault{{Image: "cart:1*", BootTime: Duration(time.Second)}}})
 	}
 	clients.Wait()
 	if got, err := gateway.List("shop.Cart"); err != nil || len(got) != 801 {

@@ -6,9 +6,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A data grid keeps triggers encoded. Only the gateway's JSON needs to know what is in them.
+// A simulated data grid stores an object's triggers as opaque protobuf bytes. This file converts them for the gateway,
+// which uses JSON.
 
-// triggers reads an ObjectEvent.
+// triggers decodes the platform's protobuf message ObjectEvent, which holds an object's triggers.
 func (f fields) triggers() *model.ObjectTriggers {
 	t := &model.ObjectTriggers{Functions: map[string]model.FunctionTrigger{}, Data: map[string]model.DataTrigger{}}
 	for _, pair := range f.repeated(1) {
@@ -36,7 +37,7 @@ func (f fields) targets(field protowire.Number) (targets []model.TriggerTarget) 
 	return targets
 }
 
-// encodeTriggers encodes an ObjectEvent. The result is never nil.
+// encodeTriggers encodes triggers as the platform's protobuf message ObjectEvent. The result is never nil.
 func encodeTriggers(t *model.ObjectTriggers) message {
 	m := message{}
 	for method, on := range t.Functions {

@@ -12,19 +12,19 @@ import (
 	"github.com/oprc/oprc-pm/internal/sim/platform"
 )
 
-// WatchFault is a fault of the watches of a platform's Kubernetes.
+// WatchFault is a way in which the watches of the simulated Kubernetes API server fail.
 type WatchFault string
 
 // The faults of watches.
 const (
 	// WatchForbidden: the Role lacks the verb watch.
 	WatchForbidden WatchFault = "forbidden"
-	// WatchSilent: open watches never send anything again, as when NAT has forgotten them.
+	// WatchSilent makes open watches never send anything again, as when a NAT gateway has dropped their connection.
 	WatchSilent WatchFault = "silent"
-	// WatchCut: watches lose their connection. WatchExpired: they end with status 410.
+	// WatchCut makes watches lose their connection. WatchExpired makes them end with status 410 (Gone).
 	WatchCut     WatchFault = "cut"
 	WatchExpired WatchFault = "expired"
-	// WatchLate: events wait until the fault is lifted.
+	// WatchLate delays all events until the fault is lifted.
 	WatchLate WatchFault = "late"
 )
 
@@ -55,7 +55,7 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 	seconds, _ := strconv.Atoi(r.URL.Query().Get("timeoutSeconds"))
 	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(seconds)*time.Second)
 	defer cancel()
-	defer s.cfg.Platform.KeepRunning()()
+	defer s.cfg.Platform.RunEventsOnTime()()
 	w.Header().Set("Content-Type", "application/json")
 	control, out := http.NewResponseController(w), json.NewEncoder(w)
 	_, _ = control.SetWriteDeadline(time.Time{}), control.SetReadDeadline(time.Time{}) // otherwise the caller resumes sooner
@@ -69,7 +69,7 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 			s.platform.TouchServices()
 		}
 		before = now.Faults
-		events, next, more, err := s.platform.Changes(kind, r.URL.Query().Get("labelSelector"), version)
+		events, next, more, err := s.platform.WatchEvents(kind, r.URL.Query().Get("labelSelector"), version)
 		switch {
 		case now.Watches == WatchSilent:
 			_ = control.Flush()

@@ -28,8 +28,8 @@ func (bytesCodec) Unmarshal(data []byte, v any) error {
 	return nil
 }
 
-// message is an encoded message that grows. A field of zero is left out by number and text, and
-// kept by optional and bytes.
+// message builds an encoded protobuf message, field by field. The methods number and text omit a zero value, while
+// optional and bytes always write the field.
 type message []byte
 
 func (m message) optional(field protowire.Number, value uint64) message {
@@ -54,7 +54,8 @@ func (m message) text(field protowire.Number, value string) message {
 	return protowire.AppendString(protowire.AppendTag(m, field, protowire.BytesType), value)
 }
 
-// fields reads a message. After a read that the data grid would refuse, *err is its status.
+// fields decodes the fields of a protobuf message. If the message is malformed, it sets *err to the gRPC status that a
+// real data grid would return.
 type fields struct {
 	encoded []byte
 	err     *error
@@ -120,7 +121,8 @@ func (f fields) text() string {
 	return string(f.encoded)
 }
 
-// entries reads a map of ValData. It copies the values, so that they do not keep the request alive.
+// entries decodes an object's entries, which are a map of the platform's ValData messages. It copies the values, so
+// that they do not keep the request in memory.
 func (f fields) entries(field protowire.Number) (entries []platform.Entry) {
 	for _, pair := range f.repeated(field) {
 		value := pair.one(2)
@@ -129,7 +131,7 @@ func (f fields) entries(field protowire.Number) (entries []platform.Entry) {
 	return entries
 }
 
-// contents reads an ObjData.
+// contents decodes the platform's protobuf message for an object, ObjData.
 func (f fields) contents() platform.Contents {
 	c := platform.Contents{Entries: f.entries(4)}
 	if triggers := f.one(3).encoded; triggers != nil {
@@ -138,7 +140,7 @@ func (f fields) contents() platform.Contents {
 	return c
 }
 
-// encodeValue encodes a ValData.
+// encodeValue encodes an entry's value as the platform's protobuf message ValData.
 func encodeValue(e platform.Entry) (m message) {
 	if len(e.Data) > 0 {
 		m = m.bytes(1, e.Data)
@@ -146,8 +148,8 @@ func encodeValue(e platform.Entry) (m message) {
 	return m.number(2, uint64(e.Type))
 }
 
-// encodeObject encodes an ObjData. As in the data grid, the entries come in no fixed order, and a
-// pair leaves out an empty key or value.
+// encodeObject encodes an object as the platform's protobuf message ObjData. As in the real data grid, the entries come
+// in no fixed order, and an entry omits an empty key or value.
 func encodeObject(collection string, partition uint32, id string, c platform.Contents) message {
 	m := message{}.bytes(1, message{}.text(1, collection).number(2, uint64(partition)).text(4, id))
 	if c.Triggers != nil {

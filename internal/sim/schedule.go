@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Step is a part of a schedule: faults that last for some time. If For is 0, they last forever.
-type Step struct {
+// FaultStep is one step of a fault schedule: Faults apply for the duration For. If For is 0, they last forever.
+type FaultStep struct {
 	For    Duration `json:"for,omitempty"`
 	Faults Faults   `json:"faults"`
 }
 
-func validateSteps(steps []Step) error {
+func validateSteps(steps []FaultStep) error {
 	var errs []error
 	for i, step := range steps {
 		if step.For < 0 {
@@ -35,23 +35,23 @@ type faultBox struct {
 
 	// mu guards what follows.
 	mu    sync.Mutex
-	steps []Step // never empty
+	steps []FaultStep // never empty
 	began time.Time
 	// version counts the changes. The next change closes changed.
 	version uint64
 	changed chan struct{}
-	// played is the latest version that the ports have applied, and followers is the number of
-	// servers that apply versions. Both change under mu, and a change of either closes followed.
+	// played is the latest version of the faults for which the ports were opened or closed. followers is the number of
+	// running servers that do so. A change of either closes followed.
 	played    uint64
 	followers int
 	followed  chan struct{}
 }
 
 func newFaultBox(now func() time.Time, f Faults) *faultBox {
-	return &faultBox{now: now, steps: []Step{{Faults: f}}, began: now(), changed: make(chan struct{}), followed: make(chan struct{})}
+	return &faultBox{now: now, steps: []FaultStep{{Faults: f}}, began: now(), changed: make(chan struct{}), followed: make(chan struct{})}
 }
 
-func (b *faultBox) set(steps ...Step) (version uint64) {
+func (b *faultBox) set(steps ...FaultStep) (version uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.steps, b.began = slices.Clone(steps), b.now()
@@ -148,7 +148,7 @@ func (b *faultBox) hang(ctx context.Context, call string, hangs func(Faults) boo
 	}
 }
 
-// follow adjusts the number of servers whose ports follow the faults.
+// follow adds change to the number of running servers that open and close their ports as the faults require.
 func (b *faultBox) follow(change int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -156,7 +156,7 @@ func (b *faultBox) follow(change int) {
 	b.tell()
 }
 
-// playedAs records that the ports match the faults of a version.
+// playedAs records that the ports are now open or closed as the given version of the faults requires.
 func (b *faultBox) playedAs(version uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -169,7 +169,8 @@ func (b *faultBox) tell() {
 	b.followed = make(chan struct{})
 }
 
-// await waits until the ports, if there are any, match a version.
+// await waits until the ports are open or closed as the given version of the faults requires. It returns at once if no
+// server runs.
 func (b *faultBox) await(version uint64) {
 	for {
 		b.mu.Lock()
@@ -185,24 +186,25 @@ func (b *faultBox) await(version uint64) {
 // SetFaults replaces the faults and any schedule, also for calls that are hanging. When it returns,
 // the ports are open or closed as the faults require. It panics on invalid faults; the HTTP handler
 // validates its input first.
-func (s *Sim) SetFaults(f Faults) { s.SetSchedule(Step{Faults: f}) }
+func (s *Sim) SetFaults(f Faults) { s.SetSchedule(FaultStep{Faults: f}) }
 
 // SetSchedule makes the faults follow steps, starting now. The schedule repeats unless the last
 // step lasts forever. No steps means no faults. Like SetFaults, it panics on invalid faults.
-func (s *Sim) SetSchedule(steps ...Step) {
+func (s *Sim) SetSchedule(steps ...FaultStep) {
 	if err := validateSteps(steps); err != nil {
 		panic(fmt.Sprintf("sim: %v", err))
 	}
 	s.faults.await(s.setSteps(steps))
 }
 
-// setSteps does not wait for the ports, because a call that arrives through one of them must not.
-func (s *Sim) setSteps(steps []Step) (version uint64) {
+// setSteps replaces the fault schedule. It does not wait until the ports are opened or closed, because the request may
+// have arrived through a port that has to close.
+func (s *Sim) setSteps(steps []FaultStep) (version uint64) {
 	if len(steps) == 0 {
-		steps = []Step{{}}
+		steps = []FaultStep{{}}
 	}
 	if s.platform != nil {
-		s.cfg.Platform.Settle() // events that are due happen under the previous faults
+		s.cfg.Platform.RunDueEvents() // events that are due happen under the previous faults
 	}
 	return s.faults.set(steps...)
 }

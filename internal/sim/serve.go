@@ -80,7 +80,7 @@ func (s *Sim) play(ctx context.Context, ports []*port, failed chan error) error 
 	}
 }
 
-// server is one run of a protocol on a port.
+// server is the HTTP or gRPC server of a port. A new one is created each time the port reopens.
 type server interface {
 	serve(l net.Listener) error
 	// stop makes serve return. Calls in flight get grace to finish and are then cut off. It returns
@@ -92,15 +92,15 @@ type server interface {
 type port struct {
 	name string
 	addr net.Addr
-	// constant: faults do not close it.
+	// constant means that faults never close the port.
 	constant  bool
 	newServer func() server
 
 	listener net.Listener
 	running  server
 	done     chan struct{}
-	// release frees the port that is held while it refuses connections. It is nil if the port is
-	// not held.
+	// release frees the port number, which stays reserved while the port refuses connections. It is nil if nothing is
+	// reserved.
 	release func()
 }
 
@@ -148,8 +148,8 @@ func (p *port) unhold() {
 	}
 }
 
-// follow closes or opens the port. A closed port is held if possible. Otherwise another process may
-// have taken it, so follow retries until the port opens or ctx is done.
+// follow closes the port if refuse is set, and otherwise opens it. The number of a closed port stays reserved if
+// possible. If it is not, another process may have taken it, so follow retries until the port opens or ctx is done.
 func (p *port) follow(ctx context.Context, network Network, refuse bool, failed chan<- error) {
 	if refuse && !p.constant {
 		p.stop(0)
@@ -221,7 +221,7 @@ func (h *httpServer) stop(grace time.Duration) {
 // grpcServer serves gRPC.
 type grpcServer struct {
 	server *grpc.Server
-	// asPlatform: like a platform CRM, it also answers plain HTTP.
+	// asPlatform makes the server also answer plain HTTP, as the real platform's CRM does.
 	asPlatform bool
 }
 
@@ -242,7 +242,8 @@ func (g *grpcServer) stop(time.Duration) { g.server.Stop() }
 
 type serverLife struct{}
 
-// lifeOf returns a context that ends with the server of a request. The request's own one ends when a write fails.
+// lifeOf returns a context that ends when the request's server stops. The request's own context is not suitable,
+// because it already ends when a write fails.
 func lifeOf(r *http.Request) context.Context {
 	if life, is := r.Context().Value(serverLife{}).(context.Context); is {
 		return life

@@ -101,9 +101,9 @@ func (v *Server) Close() error {
 	return v.err
 }
 
-// StartFor is Start for tests. It uses free ports for both protocols and closes the server in the
-// cleanup of t, which is a *testing.T.
-func StartFor(t interface {
+// StartForTest creates and starts a simulator for a test. It uses free ports for both protocols and closes the server
+// in the cleanup of t, which is a *testing.T.
+func StartForTest(t interface {
 	Helper()
 	Fatal(args ...any)
 	Errorf(format string, args ...any)

@@ -33,7 +33,8 @@ type Config struct {
 	Seed uint64
 	// Capacity is the maximum number of units; 0 means no limit.
 	Capacity int
-	// InPlace: see Vitals.
+	// InPlace makes a repeated deploy update the existing unit, and makes the CRM advertise that. It is the initial
+	// value of Vitals.InPlace.
 	InPlace bool
 	// TimeToRunning is the time from acceptance until a unit runs.
 	TimeToRunning time.Duration
@@ -46,15 +47,15 @@ type Config struct {
 	// client certificates if they are to be checked.
 	Auth Auth
 	TLS  *tls.Config
-	// Platform makes the simulator behave like the real platform. If it is nil, the simulator is a
-	// CRM that keeps its contract. With a platform, Capacity, TimeToRunning, StateDir and the
-	// conditions in Faults have no effect.
+	// Platform makes the simulator behave like the real platform, with Kubernetes and data grids. If it is nil, the
+	// simulator is only an ideal CRM. With a platform, Capacity, TimeToRunning, StateDir and the conditions in Faults
+	// have no effect.
 	Platform *Platform
 	// JournalSize is the number of calls remembered; default 10000.
 	JournalSize int
 	// Logger may be nil.
 	Logger *slog.Logger
-	// Network is that of this machine by default.
+	// Network is where the simulator listens and downloads modules. The default is this machine's network.
 	Network Network
 	// Now is the clock; default time.Now.
 	Now func() time.Time
@@ -79,7 +80,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("availability must be between 0 and 1"))
 	}
 	errs = append(errs, validateCalls("unimplemented", c.Unimplemented))
-	if c.Auth.Certificate && (c.TLS == nil || c.TLS.ClientCAs == nil) {
+	if c.Auth.RequireClientCert && (c.TLS == nil || c.TLS.ClientCAs == nil) {
 		errs = append(errs, errors.New("client certificates require TLS and the authorities that sign them"))
 	}
 	if c.Platform != nil && c.StateDir != "" {
@@ -109,9 +110,9 @@ type Sim struct {
 	faults  *faultBox
 	journal *journal
 
-	// platform is the cluster of the platform, if there is one.
+	// platform is this simulator's cluster in Config.Platform, or nil.
 	platform *platform.Cluster
-	// inTest keeps downloads of modules on this machine.
+	// inTest restricts real downloads of modules to loopback addresses.
 	inTest bool
 
 	openOnce sync.Once
@@ -129,7 +130,8 @@ type Sim struct {
 	vitals Vitals
 	auth   Auth
 	rng    *rand.Rand
-	// objectCalls counts for ObjectFault.After, under version countedFaults of the faults.
+	// objectCalls counts the calls for ObjectFault.AfterCalls. countedFaults is the version of the faults that the
+	// count belongs to.
 	objectCalls   int
 	countedFaults uint64
 	guards        map[platform.Process]guardServer
@@ -152,7 +154,7 @@ func New(cfg Config) *Sim {
 		rng:    rand.New(rand.NewPCG(cfg.Seed, 0x6f707263)),
 	}
 	if cfg.Platform != nil {
-		s.platform = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes }, s.missing, func() bool { return s.faults.get().Unlinked })
+		s.platform = cfg.Platform.AddCluster(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes }, s.missing, func() bool { return s.faults.get().Unlinked })
 	}
 	return s
 }

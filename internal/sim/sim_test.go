@@ -507,7 +507,7 @@ func TestLose(t *testing.T) {
 	s := New(Config{Name: "edge", StateDir: t.TempDir()})
 	deploy(t, s, "u1")
 	for _, want := range []bool{true, false} {
-		if got, err := s.Lose("u1"); got != want || err != nil {
+		if got, err := s.LoseUnit("u1"); got != want || err != nil {
 			t.Errorf("got %v, %v, want %v, nil", got, err, want)
 		}
 	}

@@ -13,14 +13,16 @@ import (
 	"k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// The library of Kubernetes reads what a client sends, so the simulator takes only true SPDY. But its server prepares a
-// megabyte to compress the headers of each connection, although those of a reply are empty. So this file writes the frames.
+// This file implements the server side of a port-forward. It reads frames with the SPDY library that Kubernetes uses,
+// so the simulator accepts only valid SPDY. It writes the frames itself, because that library's server allocates a
+// megabyte per connection to compress headers, although the headers of a reply are empty.
 
 const (
 	spdyReply, spdyPing = 0x8003<<16 | 2, 0x8003<<16 | 6
 	// spdyChunk is the size of a kubelet's largest frame.
 	spdyChunk = 32 << 10
-	// zlibStart begins the stream of all headers, and noHeaders is an empty list in it, without compression.
+	// zlibStart begins the zlib stream that carries all headers of a connection. noHeaders is an empty header list in
+	// that stream, stored without compression.
 	zlibStart = "\x78\x20\xe3\xc6\xa7\xc2"
 	noHeaders = "\x00\x04\x00\xfb\xff\x00\x00\x00\x00" + "\x00\x00\x00\xff\xff"
 )
@@ -28,19 +30,20 @@ const (
 // forwardConn is the data stream of a port-forward, at the pod's end.
 type forwardConn struct {
 	net.Conn
-	// port is the one that the client has asked for.
+	// port is the pod's port that the client has asked for.
 	port   string
 	stream frames.StreamId
 	// writing guards the writes to Conn.
 	writing sync.Mutex
 
-	// The rest belongs to Read. unread is the rest of a data frame.
+	// Only Read uses the fields below. unread is the part of the last data frame that Read has not returned yet.
 	in                  *frames.Framer
 	unread              []byte
 	hasReplied, isEnded bool
 }
 
-// acceptForward switches a request to SPDY, and waits for its data stream. It has answered the request if it returns nil.
+// acceptForward upgrades a request to SPDY, and waits for its data stream. If it returns nil, it has already responded
+// to the request.
 func acceptForward(w http.ResponseWriter, r *http.Request) *forwardConn {
 	if !strings.EqualFold(r.Header.Get("Upgrade"), spdy.HeaderSpdy31) {
 		http.Error(w, "unable to upgrade: missing upgrade headers in request", http.StatusBadRequest)
@@ -88,7 +91,8 @@ func (c *forwardConn) readFrame() error {
 	case *frames.RstStreamFrame:
 		c.isEnded = f.StreamId == c.stream
 	case *frames.PingFrame:
-		// A write may be blocked until we read on, so an answer does not wait for it.
+		// Skip the reply to the ping if a write is in progress. That write may be blocked until we read on, so waiting
+		// for it could deadlock.
 		if c.writing.TryLock() {
 			defer c.writing.Unlock()
 			return c.sendLocked(spdyPing, binary.BigEndian.AppendUint32(nil, f.Id))

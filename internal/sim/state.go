@@ -20,9 +20,10 @@ const (
 	EffectCreated   Effect = "created"
 	EffectUnchanged Effect = "unchanged"
 	EffectDeleted   Effect = "deleted"
-	EffectAbsent    Effect = "absent"
-	EffectRefused   Effect = "refused"
-	EffectChanged   Effect = "changed"
+	// EffectAbsent means that the unit to delete did not exist.
+	EffectAbsent  Effect = "absent"
+	EffectRefused Effect = "refused"
+	EffectChanged Effect = "changed"
 )
 
 // Unit is a unit that the simulated cluster runs.
@@ -145,9 +146,9 @@ func (s *Sim) SetTerm(term uint64) error {
 	return s.behindTheBack(func() error { return s.putTerm(term) })
 }
 
-// Inject adds a unit behind the control plane's back. It fails if the id is taken or unusable. It
+// InjectUnit adds a unit behind the control plane's back. It fails if the id is taken or unusable. It
 // ignores the capacity.
-func (s *Sim) Inject(unit model.DeploymentUnit) error {
+func (s *Sim) InjectUnit(unit model.DeploymentUnit) error {
 	return s.behindTheBack(func() error {
 		if s.platform != nil {
 			_, err := s.platformDeploy(unit)
@@ -164,12 +165,12 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	})
 }
 
-// Lose drops a unit behind the control plane's back, as a rebuilt cluster would. It reports whether
+// LoseUnit drops a unit behind the control plane's back, as a rebuilt cluster would. It reports whether
 // the unit existed.
-func (s *Sim) Lose(id string) (lost bool, err error) {
+func (s *Sim) LoseUnit(id string) (lost bool, err error) {
 	err = s.behindTheBack(func() error {
 		if s.platform != nil {
-			lost = s.platform.Lose(id)
+			lost = s.platform.LoseUnit(id)
 			return nil
 		}
 		effect, err := s.remove(id)
@@ -179,7 +180,7 @@ func (s *Sim) Lose(id string) (lost bool, err error) {
 	return lost, err
 }
 
-// behindTheBack applies a change that does not come from a call.
+// behindTheBack applies a change that does not come from a call of the control plane, while it holds commitMu.
 func (s *Sim) behindTheBack(change func() error) error {
 	if err := s.open(); err != nil {
 		return err

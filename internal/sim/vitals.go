@@ -23,7 +23,7 @@ type Vitals struct {
 	// CPU and Memory are the fractions in use, 0 to 1. They are not reported if nil.
 	CPU    *float64 `json:"cpu"`
 	Memory *float64 `json:"memory"`
-	// InPlace: deploying an existing unit again updates it, and the CRM advertises this.
+	// InPlace means that deploying an existing unit again updates it, and that the CRM advertises this.
 	InPlace bool `json:"in_place,omitempty"`
 	// UnitMetrics are reported for each unit, unless nil.
 	UnitMetrics *model.RuntimeMetrics `json:"unit_metrics,omitempty"`

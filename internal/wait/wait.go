@@ -50,8 +50,7 @@ func Jitter(d time.Duration, share float64) time.Duration {
 	return d + time.Duration((2*rand.Float64()-1)*share*float64(d))
 }
 
-// Backoff returns the pause before a retry. It is first if no retry has failed yet, and doubles with
-// each one that has, up to limit.
+// Backoff returns the delay before a retry. The delay starts at first and doubles with each failed retry, up to limit.
 func Backoff(failedRetries int, first, limit time.Duration) time.Duration {
 	failedRetries = max(failedRetries, 0)
 	if first > limit>>failedRetries { // also where the doubled pause would overflow

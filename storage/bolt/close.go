@@ -34,7 +34,7 @@ func (db *DB) close(ctx context.Context) (synced bool, err error) {
 	db.file = nil
 	db.writing.Lock()
 	s := db.state.Swap(nil)
-	db.room.Broadcast()
+	db.space.Broadcast()
 	db.writing.Unlock()
 	if s != nil {
 		s.base.release()

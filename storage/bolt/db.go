@@ -107,8 +107,8 @@ type DB struct {
 
 	// writing is held while state is changed, and guards failed and short.
 	writing sync.Mutex
-	// room is signaled when a flush has finished.
-	room *sync.Cond
+	// space is signaled when a flush has finished.
+	space *sync.Cond
 	// failed is why nothing can be written anymore; short is why flushing is postponed.
 	failed, short error
 
@@ -178,7 +178,7 @@ func Open(cfg Config) (*DB, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	db := &DB{cfg: cfg, file: f}
-	db.room = sync.NewCond(&db.writing)
+	db.space = sync.NewCond(&db.writing)
 	db.state.Store(newState(b, nil, newLayer(), b.meta.Meta))
 	db.flusher.start(db)
 	return db, nil
@@ -303,7 +303,7 @@ func (db *DB) acquire() *state {
 func (db *DB) Update(fn func(tx storage.Tx, m *Meta) error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
-	s, err := db.awaitRoom()
+	s, err := db.awaitSpace()
 	if err != nil {
 		return err
 	}
@@ -323,8 +323,8 @@ func (db *DB) Update(fn func(tx storage.Tx, m *Meta) error) error {
 	return nil
 }
 
-// awaitRoom returns the current state once it can accept more writes. The caller holds writing.
-func (db *DB) awaitRoom() (*state, error) {
+// awaitSpace returns the current state once it can accept more writes. The caller holds writing.
+func (db *DB) awaitSpace() (*state, error) {
 	for {
 		s := db.state.Load()
 		switch {
@@ -339,7 +339,7 @@ func (db *DB) awaitRoom() (*state, error) {
 		case db.short != nil: // do not wait for a full disk
 			return nil, db.short
 		}
-		db.room.Wait()
+		db.space.Wait()
 	}
 }
 

@@ -121,7 +121,7 @@ func (db *DB) flush() (err error) {
 	if err == nil && !db.outgrown(s.base, s.frozen) {
 		b, err = db.writeOut(s.frozen, m)
 	}
-	if noRoom(err) {
+	if isDiskFull(err) {
 		return db.postpone(s, err)
 	}
 	if err != nil {
@@ -150,13 +150,13 @@ func (db *DB) postpone(s *state, why error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	db.short = why
-	db.room.Broadcast()
+	db.space.Broadcast()
 	return why
 }
 
-// noRoom reports whether the disk refused a write because it is full. Unlike other faults, that may
+// isDiskFull reports whether the disk refused a write because it is full. Unlike other faults, that may
 // be temporary.
-func noRoom(err error) bool {
+func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
@@ -168,7 +168,7 @@ func (db *DB) settle(b *base, active *layer, m Meta) {
 	if before.base != nil {
 		before.base.release()
 	}
-	db.room.Broadcast()
+	db.space.Broadcast()
 }
 
 // freeze sets aside the changes to flush. It returns nil if there are none.
@@ -326,6 +326,6 @@ func (db *DB) failHeld(err error) error {
 			db.cfg.OnFailure(err)
 		}
 	}
-	db.room.Broadcast()
+	db.space.Broadcast()
 	return err
 }

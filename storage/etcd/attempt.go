@@ -241,7 +241,7 @@ func (s *Store) build(ops []*op) (*entry, error) {
 		e.changes = append(e.changes, s.putAgain(r, proposals, results)...)
 	}
 	for _, c := range e.changes {
-		if roomOf(c.Key) != roomState {
+		if rangeOfKey(c.Key) != rangeState {
 			return nil, fmt.Errorf("the key %q has no place in etcd", c.Key)
 		}
 	}

@@ -55,7 +55,7 @@ var refusals = []error{
 	rpctypes.ErrAuthNotEnabled, rpctypes.ErrDuplicateKey,
 }
 
-func judge(err error) verdict {
+func classifyError(err error) verdict {
 	switch {
 	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
 		return tooLarge

@@ -17,7 +17,7 @@ func (s *Store) failed(ctx context.Context, ops []*op, e *entry, err error) (out
 	if ctx.Err() == nil {
 		s.trouble(err)
 	}
-	switch judge(err) {
+	switch classifyError(err) {
 	case tooLarge:
 		return s.tooMuch(ops, err), err
 	case refused:

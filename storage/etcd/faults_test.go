@@ -73,7 +73,7 @@ func TestAnswerIsLost(t *testing.T) {
 	node, proxy := behind(t, servers, cfg, "node")
 	for round := range 3 {
 		base := other.Status().AppliedIndex
-		proxy.HoldAnswers()
+		proxy.BlockResponses()
 		type answer struct {
 			result storage.Result
 			err    error

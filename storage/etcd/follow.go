@@ -129,8 +129,8 @@ func (s *Store) absorb(events []*clientv3.Event) error {
 	for _, event := range events {
 		key := s.keys.strip(event.Kv.Key)
 		deleted := event.Type == mvccpb.DELETE
-		switch roomOf(key) {
-		case roomHead:
+		switch rangeOfKey(key) {
+		case rangeHead:
 			if deleted {
 				return fmt.Errorf("%w: %w", errDiverged, errHeadGone)
 			}
@@ -139,21 +139,21 @@ func (s *Store) absorb(events []*clientv3.Event) error {
 				return err
 			}
 			h = &decoded
-		case roomRegister:
+		case rangeRegister:
 			s.register.note(string(key), event.Kv, deleted)
-		case roomStaged:
+		case rangeStaged:
 			if deleted {
 				unstaged = append(unstaged, string(key))
 			} else {
 				s.staged[string(key)] = event.Kv.Value
 			}
-		case roomMapping:
+		case rangeMapping:
 			s.noteMapping(string(key), event.Kv.Value, deleted, event.Kv.ModRevision)
 			remapped = true
-		case roomTrial:
+		case rangeTrial:
 			s.noteTrial(string(event.Kv.Value))
 			remapped = true
-		case roomState:
+		case rangeState:
 			c := storage.Change{Key: bytes.Clone(key)}
 			if !deleted {
 				c.Value = present(event.Kv.Value)

@@ -126,7 +126,7 @@ func (s *Store) keysAt(ctx context.Context, revision int64) (map[string]struct{}
 			return nil, err
 		}
 		for _, kv := range page.Kvs {
-			if key := s.keys.strip(kv.Key); roomOf(key) == roomState {
+			if key := s.keys.strip(kv.Key); rangeOfKey(key) == rangeState {
 				keys[string(key)] = struct{}{}
 			}
 		}

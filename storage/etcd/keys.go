@@ -56,44 +56,44 @@ func (k keySpace) of(key string) string { return k.prefix + key }
 // strip returns the key of the state for an etcd key.
 func (k keySpace) strip(key []byte) []byte { return key[len(k.prefix):] }
 
-// room classifies a key, without the prefix, by its purpose.
-type room uint8
+// keyRange classifies a key, without the prefix, by its purpose.
+type keyRange uint8
 
 const (
-	// roomState is the state, which every node copies.
-	roomState room = iota
-	roomHead
-	// roomRegister is nodes, candidates and turns.
-	roomRegister
-	roomStaged
-	// roomMapping holds the mappings by which legacy package managers find units, and roomTrial
+	// rangeState is the state, which every node copies.
+	rangeState keyRange = iota
+	rangeHead
+	// rangeRegister is nodes, candidates and turns.
+	rangeRegister
+	rangeStaged
+	// rangeMapping holds the mappings by which legacy package managers find units, and rangeTrial
 	// records whether they are maintained.
-	roomMapping
-	roomTrial
-	// roomOther is not ours.
-	roomOther
+	rangeMapping
+	rangeTrial
+	// rangeOther is not ours.
+	rangeOther
 )
 
-func roomOf(key []byte) room {
+func rangeOfKey(key []byte) keyRange {
 	has := func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }
 	switch {
 	case string(key) == headKey:
-		return roomHead
+		return rangeHead
 	case has(nodePrefix), has(electionPrefix), has(turnPrefix):
-		return roomRegister
+		return rangeRegister
 	case has(stagedPrefix):
-		return roomStaged
+		return rangeStaged
 	case has(storage.DeploymentPrefix) && bytes.Contains(key, []byte(legacyClusters)):
-		return roomMapping
+		return rangeMapping
 	case string(key) == trialKey:
-		return roomTrial
+		return rangeTrial
 	}
 	for _, prefix := range statePrefixes {
 		if has(prefix) {
-			return roomState
+			return rangeState
 		}
 	}
-	return roomOther
+	return rangeOther
 }
 
 // shared reports whether legacy package managers also write keys of this kind. If so, our writes

@@ -126,22 +126,22 @@ func (s *Store) loadPage(ctx context.Context, from, end string, revision int64, 
 // take files one pair according to its room.
 func (l *loaded) take(keys keySpace, kv *mvccpb.KeyValue) error {
 	key := keys.strip(kv.Key)
-	switch roomOf(key) {
-	case roomHead:
+	switch rangeOfKey(key) {
+	case rangeHead:
 		h, err := decodeHead(kv.Value)
 		if err != nil {
 			return err
 		}
 		l.content.head, l.content.revision = h, kv.ModRevision
-	case roomRegister:
+	case rangeRegister:
 		l.register[string(key)] = kv
-	case roomStaged:
+	case rangeStaged:
 		l.staged[string(key)] = kv.Value
-	case roomMapping:
+	case rangeMapping:
 		l.mappings[string(key)] = mapping{id: string(kv.Value), revision: kv.ModRevision}
-	case roomTrial:
+	case rangeTrial:
 		l.trial = string(kv.Value)
-	case roomState:
+	case rangeState:
 		l.written[string(key)] = keyRevisions{made: kv.CreateRevision, last: kv.ModRevision}
 		if legacyDocument(key, kv.Value) {
 			l.legacy[string(key)] = newLegacyDoc(kv.Value, kv.ModRevision, kv.CreateRevision)

@@ -43,9 +43,9 @@ func newStoreMetrics(set *metrics.Set, s *Store) *storeMetrics {
 	}
 	m := &storeMetrics{
 		set:           set,
-		commitSeconds: telemetry.Calls.Histogram(set, "oprc_etcd_commit_seconds"),
-		readSeconds:   telemetry.Calls.Histogram(set, "oprc_etcd_read_index_seconds"),
-		entryOps:      telemetry.Counts.Histogram(set, "oprc_etcd_entry_operations_count"),
+		commitSeconds: telemetry.CallBuckets.Histogram(set, "oprc_etcd_commit_seconds"),
+		readSeconds:   telemetry.CallBuckets.Histogram(set, "oprc_etcd_read_index_seconds"),
+		entryOps:      telemetry.CountBuckets.Histogram(set, "oprc_etcd_entry_operations_count"),
 		conflicts:     set.NewCounter("oprc_etcd_conflicts_total"),
 		retries:       set.NewCounter("oprc_etcd_retries_total"),
 		reloads:       set.NewCounter("oprc_etcd_reloads_total"),

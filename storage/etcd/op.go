@@ -123,7 +123,7 @@ func (s *Store) Apply(ctx context.Context, req storage.Request) (storage.Result,
 	}
 	ctx, cancel := s.bounded(ctx)
 	defer cancel()
-	span := s.tracer.Part(req.From.TraceParent, tracing.Part{Name: "commit"})
+	span := s.tracer.StartChild(req.From.TraceParent, tracing.ChildSpan{Name: "commit"})
 	result, err := s.submit(ctx, newOp(req))
 	span.End(err)
 	if err != nil {

@@ -36,7 +36,7 @@ func (s *Store) findRemoved(ctx context.Context, l *loaded) error {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(gone)) {
-		if _, there := l.written[key]; there || !shared([]byte(key)) || roomOf([]byte(key)) != roomState {
+		if _, there := l.written[key]; there || !shared([]byte(key)) || rangeOfKey([]byte(key)) != rangeState {
 			continue
 		}
 		ours, err := s.madeByEntry(ctx, gone[key].revision)

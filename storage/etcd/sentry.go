@@ -55,12 +55,12 @@ func (s *Store) runSentry(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		wait.For(ctx, y.judge(replies))
+		wait.For(ctx, y.evaluate(replies))
 	}
 }
 
-// judge switches from silent members to working ones, and returns the time until the next round.
-func (y *sentry) judge(replies []reply) time.Duration {
+// evaluate switches from silent members to working ones, and returns the time until the next round.
+func (y *sentry) evaluate(replies []reply) time.Duration {
 	var silent []reply
 	works := false
 	for _, r := range replies {

@@ -27,7 +27,7 @@ func (s *Store) settle(ctx context.Context, ops []*op, v *version) (outcome, err
 	settled.head.Staged, settled.head.Parts, settled.head.Since, settled.unsettled = "", 0, 0, nil
 	for maxOps := s.cfg.MaxOps; ; maxOps /= 2 {
 		out, err := s.settleIn(ctx, ops, v, &settled, maxOps)
-		if err != nil && judge(err) == tooLarge && maxOps > 1 {
+		if err != nil && classifyError(err) == tooLarge && maxOps > 1 {
 			// etcd's limits are lower than the configured ones. The entry is already committed, and
 			// must not block all writes because of that.
 			s.logger.Warn("etcd accepts fewer operations or bytes than configured", "err", err, "max_txn_ops", maxOps)
@@ -63,7 +63,7 @@ func (s *Store) settleIn(ctx context.Context, ops []*op, v, settled *version, ma
 		})
 		if err != nil {
 			s.trouble(err)
-			if judge(err) == refused {
+			if classifyError(err) == refused {
 				giveUp(ops, err, refusedError(err))
 				return answered, err
 			}

@@ -246,7 +246,7 @@ func (s *Store) reach(ctx context.Context) error {
 	var last error
 	for {
 		_, _, err := s.readHeadOnce(ctx)
-		if err == nil || judge(err) == refused || errors.Is(err, errBadHead) {
+		if err == nil || classifyError(err) == refused || errors.Is(err, errBadHead) {
 			return err
 		}
 		if last == nil || ctx.Err() == nil {

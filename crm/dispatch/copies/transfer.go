@@ -15,19 +15,19 @@ import (
 // following ones, and times the shutdown to come right after one of them.
 
 const (
-	// copyLook is the poll interval while waiting for an object to be copied. quietLook is the poll
+	// copyPollInterval is the poll interval while waiting for an object to be copied. idlePollInterval is the poll
 	// interval while waiting for a new object to appear.
-	copyLook, quietLook = 25 * time.Millisecond, 500 * time.Millisecond
-	// quietPeriods is how many copy periods to wait for a new object if nothing is being written. A
-	// class with rarer writes may lose those of the very last seconds.
+	copyPollInterval, idlePollInterval = 25 * time.Millisecond, 500 * time.Millisecond
+	// quietPeriods is how many copy periods to wait for a new object if nothing is being written. A class that is
+	// written less often gives no timing, so it may lose the writes of the last seconds before the shutdown.
 	quietPeriods = 2
 )
 
 // Transfer holds a data grid that is to be deleted, and the data grids that receive its objects.
 type Transfer struct {
-	From   crm.DataGrid
-	To     []crm.DataGrid
-	Period time.Duration
+	From       crm.DataGrid
+	To         []crm.DataGrid
+	CopyPeriod time.Duration
 }
 
 // Close ends the connections to all data grids.
@@ -38,10 +38,9 @@ func (c *Transfer) Close() {
 	}
 }
 
-// Carried reports whether the receiving data grids have all objects. Clients keep writing to all
-// data grids, so it compares the objects, not their number. copied is when new objects arrived, if
-// any did.
-func (c *Transfer) Carried(ctx context.Context) (done bool, copied time.Time, err error) {
+// IsComplete reports whether the receiving data grids have all objects. Clients keep writing to all data grids, so it
+// compares the objects, not their number. copied is when new objects arrived, if any did.
+func (c *Transfer) IsComplete(ctx context.Context) (done bool, copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
 		return false, copied, err
@@ -69,13 +68,15 @@ func (c *Transfer) Carried(ctx context.Context) (done bool, copied time.Time, er
 		if missing {
 			return false, copied, nil
 		}
-		// Versions may differ permanently if both data grids were written to.
+		// A different version does not count as missing, because versions may differ permanently if both data grids
+		// were written to.
 	}
 	return true, copied, nil
 }
 
-// NothingAlone reports whether the receiving data grids are seen to have all objects, in their versions.
-func (c *Transfer) NothingAlone(ctx context.Context) bool {
+// IsFullyReplicated reports whether the receiving data grids have every object of From, in at least the same version.
+// It returns false if a data grid cannot be read.
+func (c *Transfer) IsFullyReplicated(ctx context.Context) bool {
 	shards, err := c.shards(ctx)
 	for shard, count := range shards {
 		if count == 0 {
@@ -91,14 +92,14 @@ func (c *Transfer) NothingAlone(ctx context.Context) bool {
 	return err == nil && len(shards) > 0
 }
 
-// Next waits until the receiving data grids get a new object. It returns the zero time if nothing
+// AwaitNextCopy waits until the receiving data grids get a new object. It returns the zero time if nothing
 // was written.
-func (c *Transfer) Next(ctx context.Context) (copied time.Time, err error) {
+func (c *Transfer) AwaitNextCopy(ctx context.Context) (copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
 		return copied, err
 	}
-	for began := time.Now(); time.Since(began) < quietPeriods*c.Period; {
+	for began := time.Now(); time.Since(began) < quietPeriods*c.CopyPeriod; {
 		for shard := range shards {
 			held, first, _, err := c.behind(ctx, shard)
 			if err != nil {
@@ -111,7 +112,7 @@ func (c *Transfer) Next(ctx context.Context) (copied time.Time, err error) {
 				return copied, err
 			}
 		}
-		if !wait.For(ctx, quietLook) {
+		if !wait.For(ctx, idlePollInterval) {
 			return copied, ctx.Err()
 		}
 	}
@@ -144,7 +145,7 @@ func (c *Transfer) behind(ctx context.Context, shard kube.Shard) (held kube.Obje
 // arrival waits until the receiving data grids have the given version of an object. It returns the
 // zero time if the object did not arrive in time.
 func (c *Transfer) arrival(ctx context.Context, shard kube.Shard, id string, version uint64) (came time.Time, err error) {
-	for began := time.Now(); time.Since(began) < c.Period+time.Second && wait.For(ctx, copyLook); {
+	for began := time.Now(); time.Since(began) < c.CopyPeriod+time.Second && wait.For(ctx, copyPollInterval); {
 		there, err := c.there(ctx, shard, id)
 		if err != nil {
 			return time.Time{}, err

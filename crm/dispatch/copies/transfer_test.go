@@ -90,9 +90,9 @@ func TestCopiesAreForeseen(t *testing.T) {
 				for at := 3 * time.Second; at < time.Minute; at += period {
 					defer time.AfterFunc(at, func() { from.copyTo(to) }).Stop()
 				}
-				c := &Transfer{From: from, To: []crm.DataGrid{to}, Period: period}
+				c := &Transfer{From: from, To: []crm.DataGrid{to}, CopyPeriod: period}
 				defer c.Close()
-				done, copied, err := c.Carried(t.Context())
+				done, copied, err := c.IsComplete(t.Context())
 				if err != nil || !done {
 					t.Errorf("carried: got %t, %v, want all there", done, err)
 				}
@@ -100,7 +100,7 @@ func TestCopiesAreForeseen(t *testing.T) {
 				if test.first > 0 {
 					return
 				}
-				copied, err = c.Next(t.Context())
+				copied, err = c.AwaitNextCopy(t.Context())
 				if err != nil {
 					t.Error(err)
 				}
@@ -119,7 +119,7 @@ func wantSeen(t *testing.T, what string, begin, copied time.Time, want time.Dura
 		}
 		return
 	}
-	if got := copied.Sub(begin); copied.IsZero() || got < want || got > want+2*copyLook {
+	if got := copied.Sub(begin); copied.IsZero() || got < want || got > want+2*copyPollInterval {
 		t.Errorf("%s saw a copy after %v, want %v", what, got, want)
 	}
 }

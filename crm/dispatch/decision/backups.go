@@ -9,28 +9,29 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// backupsWanted returns the revisions before which clusters are to have a backup now.
-func (r rolled) backupsWanted() (wanted map[string]uint64) {
+// backupsWanted returns the clusters that need a backup now, each with the revision that the backup must precede.
+func (r rolloutResult) backupsWanted() (wanted map[string]uint64) {
 	for i, step := range r.Steps {
-		if step.BacksUp == 0 {
+		if step.BackupBeforeRevision == 0 {
 			continue
 		}
 		if wanted == nil {
 			wanted = map[string]uint64{}
 		}
-		wanted[r.Clusters[i].Name] = step.BacksUp
+		wanted[r.Clusters[i].Name] = step.BackupBeforeRevision
 	}
 	return wanted
 }
 
-// A volume outlasts a unit that leaves its site, and a newer version may open it later. No data grid runs before
-// that change, so its backup is made before the unit leaves.
+// A volume remains when a unit leaves its site, and a newer version of the class may open it later. No data grid will
+// be running then to make the usual backup before a change, so that backup is made before the unit leaves.
 
-// BeforeLeaving stands for the unknown revision of such a backup.
-const BeforeLeaving = math.MaxUint64
+// BackupBeforeLeaving is used in place of a revision number for the backup before a unit leaves its site, because the
+// next revision there is unknown.
+const BackupBeforeLeaving = math.MaxUint64
 
-// saveLeaving keeps the units that a decision takes from their sites, until their backups have been tried. It
-// returns a Warning for each unit that leaves without one.
+// saveLeaving postpones the deletion of units that a decision removes from their sites, until a backup of each has been
+// attempted. It returns a Warning event for each unit that leaves without a backup.
 func (in Input) saveLeaving(d *Decision) (events []model.Event) {
 	if !in.BacksUpFirst && !in.CollectsChanges {
 		return nil
@@ -48,14 +49,14 @@ func (in Input) saveLeaving(d *Decision) (events []model.Event) {
 		case link != rollout.Online && in.CollectsChanges: // it sells on, and its unit could not stop before it returns anyway
 			d.Units[i] = was
 			continue
-		case backup.Before == BeforeLeaving:
+		case backup.BeforeRevision == BackupBeforeLeaving:
 		case link == rollout.Offline:
 			backup.Failure = "the cluster is offline"
 		default:
 			if d.Backups == nil {
 				d.Backups = map[string]uint64{}
 			}
-			d.Units[i], d.Backups[u.Cluster] = was, BeforeLeaving
+			d.Units[i], d.Backups[u.Cluster] = was, BackupBeforeLeaving
 			continue
 		}
 		if backup.Failure != "" {

@@ -5,7 +5,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The calls of the dispatcher.
+// These are the names of the calls that the dispatcher makes for a unit.
 const (
 	CallDeploy = crm.CallDeploy
 	CallChange = crm.CallChange
@@ -13,18 +13,18 @@ const (
 	CallDelete = crm.CallDelete
 )
 
-// CallLook is the only call that an unverified record gets. It changes nothing in the cluster.
-const CallLook = "look"
+// CallVerify reads what a cluster really runs, to verify a unit record that was restored or discovered. It is the only
+// call that an unverified record gets, and it changes nothing in the cluster.
+const CallVerify = "look"
 
 // OnlyReads reports whether a call asks the CRM for no change.
-func OnlyReads(call string) bool { return call == CallStatus || call == CallLook }
+func OnlyReads(call string) bool { return call == CallStatus || call == CallVerify }
 
-// NextCall returns the call that a record needs, or "" for none. wanted means that the unit's
-// content is known; without it the unit cannot be deployed or changed. polled means that running
-// units must be polled.
+// NextCall returns the call that a record needs, or "" for none. wanted means that we know what the unit should run;
+// otherwise the unit cannot be deployed or changed. polled means that running units must be polled.
 func NextCall(record model.UnitStatus, wanted, polled bool) string {
 	if record.Verification.State == model.Unverified {
-		return CallLook
+		return CallVerify
 	}
 	if record.Runs != "" && record.CRMID != "" && record.Phase != model.UnitPending && record.Phase != model.UnitDeleting {
 		if wanted {

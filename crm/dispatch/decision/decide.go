@@ -12,91 +12,97 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Decision is what is to be done about a deployment.
+// Decision holds what a reconcile must store for a deployment, and which work it must start afterward.
 type Decision struct {
-	// Desired is the input's, with the revision that each cluster is due.
+	// Desired is Input.Desired, extended with the revision that each cluster should get.
 	Desired status.Desired
 	// Units are the records to store before any call is made.
 	Units []model.UnitStatus
-	// Observed is what the deployment reports.
+	// Observed is the deployment's new status.
 	Observed model.DeploymentObserved
 	// revision is the revision to write, if not nil.
 	revision *model.Revision
-	// keepFrom and dropped are the fields of storage.RecordUnitStatus that drop revisions.
+	// keepFrom and dropped select the stored revisions to delete: all that are older than keepFrom, and those listed in
+	// dropped.
 	keepFrom uint64
 	dropped  []uint64
-	// Amended are earlier revisions to write before it.
-	Amended []model.Revision
-	Events  []model.Event
-	// Checks are the calls in waves and after catch-ups, and Exams those that tell whether a site is sick.
-	Checks, Exams []CheckCall
-	// SpotChecks are those between releases.
+	// AmendedRevisions are earlier revisions that have changed, for example by being rejected. They are written before
+	// the new revision.
+	AmendedRevisions []model.Revision
+	Events           []model.Event
+	// Checks are the check calls for units that are in a rollout wave or have caught up with the good revision.
+	// PreChecks are the check calls before a release, which tell whether a site is already sick.
+	Checks, PreChecks []CheckCall
+	// SpotChecks are the calls of the running revision's check between releases.
 	SpotChecks []CheckCall
-	// Prepares are the clusters that are being prepared. Fetches are the units whose modules should reach their sites.
-	Prepares []string
-	Fetches  []model.DeploymentUnit
-	// Backups has the revisions before which clusters are to have a backup now.
+	// PreparingClusters are the clusters that are being prepared for a change by module downloads, backups and
+	// pre-checks. ModuleFetches are the units whose modules their sites should download in advance.
+	PreparingClusters []string
+	ModuleFetches     []model.DeploymentUnit
+	// Backups holds the clusters that need a backup now, each with the revision that the backup must precede.
 	Backups map[string]uint64
-	// Forget means that nothing is left of a deleted deployment.
-	Forget bool
-	// ReturnTo is the document that replaces the deployment's in a rollback.
-	ReturnTo *model.Deployment
-	// Again is the time until the decision may change without an outside event; 0 means never.
-	Again time.Duration
+	// RemoveDeployment means that a deleted deployment has no units left, so it is removed from the store.
+	RemoveDeployment bool
+	// RollbackTo is the document that replaces the deployment's current document in a rollback. It is nil otherwise.
+	RollbackTo *model.Deployment
+	// RequeueAfter is the time until the decision may change without an outside event; 0 means never.
+	RequeueAfter time.Duration
 }
 
-// decideWithPlan carries out a deployment's share of the rollout's decision.
-func (in Input) decideWithPlan(roll rolled) Decision {
+// decideWithPlan returns the decision for a deployment that has a plan. It applies the rollout's result to the
+// deployment's unit records, status and events.
+func (in Input) decideWithPlan(roll rolloutResult) Decision {
 	old, places := in.Stored.Deployment, roll.places
 	if in.Desired.Plan.DropsSites {
 		places = old.PlacedOn // the previous file must find its volume again
 	}
 	in.Desired = roll.assign(in.Desired, places)
-	d := Decision{Desired: in.Desired, Again: Sooner(roll.Again, roll.WindowChange), revision: in.revisionToStore(roll), Amended: roll.Amended}
+	d := Decision{Desired: in.Desired, RequeueAfter: Sooner(roll.RequeueAfter, roll.UntilWindowChange), revision: in.revisionToStore(roll), AmendedRevisions: roll.Amended}
 	step := in.step(roll, places)
 	if roll.Status.Phase == model.RolloutRolledBack {
 		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
 	}
-	d.Units, d.ReturnTo = diff(step, in.Units, in.Now), roll.returnTo()
+	d.Units, d.RollbackTo = diff(step, in.Units, in.Now), roll.returnTo()
 	roll.markRevocable(in.Units, d.Units, in.Now)
 	roll.renumber(d.Units)
 	in.prepare(&d, roll)
 	unsaved := in.saveLeaving(&d)
-	markLeaving(in.Desired.Leaving(), d.Units)
+	markLeaving(in.Desired.LeavingUnits(), d.Units)
 	in.markSites(&d, roll)
 	facts := in.statusInput(d.Units, in.wantedBy(&roll.Update))
 	facts.Places, facts.Moves, facts.Progress, facts.Holds = places, roll.moves, &roll.Status, roll.holds()
 	facts.Revision, facts.RevisionName, facts.FailedIn = roll.Update.Revision, roll.Policy.Name, roll.FailedIn
-	facts.Begins, facts.IsReturn = roll.begins(), roll.Policy.Rollback
+	facts.Begins, facts.IsRollback = roll.begins(), roll.Policy.Rollback
 	d.Observed = status.Observe(facts)
 	d.Events = append(status.Events(facts, d.Observed), unsaved...)
 	return d
 }
 
 func (in Input) decideDeletion() Decision {
-	d := Decision{Desired: in.Desired, Units: diff(desiredStep{Desired: in.Desired, known: in.Known, open: in.Open}, in.Units, in.Now)}
+	d := Decision{Desired: in.Desired, Units: diff(desiredStep{Desired: in.Desired, known: in.ClusterExists, open: in.MayCall}, in.Units, in.Now)}
 	facts := in.statusInput(d.Units, in.Stored.Deployment.ChangedBy)
 	if len(d.Units) == 0 {
-		d.Forget = true
-		d.Events = []model.Event{status.LastEvent(facts)}
+		d.RemoveDeployment = true
+		d.Events = []model.Event{status.DeletedEvent(facts)}
 		return d
 	}
 	d.Observed = status.Observe(facts)
 	return d
 }
 
-// decideWithoutPlan leaves the rollout as it is, but still gives the good revision to the clusters that need it.
-// A withdrawn member has no plan either, but it takes part in its group's revisions.
-func (in Input) decideWithoutPlan(roll rolled) Decision {
+// decideWithoutPlan returns the decision for a deployment that has no plan. It leaves the rollout as it is, but still
+// gives the good revision to the clusters that need it. A member that was withdrawn from its group has no plan either,
+// but it still takes part in the group's revisions.
+func (in Input) decideWithoutPlan(roll rolloutResult) Decision {
 	old := in.Stored.Deployment
 	in.Desired = roll.assign(in.Desired, nil)
-	d := Decision{Desired: in.Desired, Again: Sooner(roll.Again, roll.WindowChange), Units: diff(in.step(roll, old.PlacedOn), in.Units, in.Now)}
+	d := Decision{Desired: in.Desired, RequeueAfter: Sooner(roll.RequeueAfter, roll.UntilWindowChange), Units: diff(in.step(roll, old.PlacedOn), in.Units, in.Now)}
 	roll.markRevocable(in.Units, d.Units, in.Now)
 	in.prepare(&d, roll)
 	in.markSites(&d, roll)
 	facts := in.statusInput(d.Units, in.wantedBy(nil))
 	if roll.Update.Revision != 0 {
-		d.revision, d.Amended, d.ReturnTo = in.revisionToStore(roll), roll.Amended, roll.returnTo()
+		d.revision, d.AmendedRevisions, d.RollbackTo = in.revisionToStore(roll), roll.Amended, roll.returnTo()
 		facts.Progress, facts.Revision, facts.RevisionName = &roll.Status, roll.Update.Revision, roll.Policy.Name
 		facts.FailedIn = roll.FailedIn
 	}
@@ -105,40 +111,42 @@ func (in Input) decideWithoutPlan(roll rolled) Decision {
 	return d
 }
 
-// prepare adds the work beside the units' own calls to a decision.
-func (in *Input) prepare(d *Decision, roll rolled) {
-	d.Fetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
+// prepare adds module downloads, backups and check calls to a decision.
+func (in *Input) prepare(d *Decision, roll rolloutResult) {
+	d.ModuleFetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
 	d.Checks = roll.markChecks(in.Desired, d.Units)
-	d.Exams = roll.markExcuses(d.Units)
+	d.PreChecks = roll.markExcuses(d.Units)
 	d.SpotChecks = in.markSpotChecks(roll, d.Units)
 	if d.revision != nil && roll.Policy.Passed && roll.Policy.Check != nil { // the good revision may just be getting its check
-		d.Again = time.Millisecond
+		d.RequeueAfter = time.Millisecond
 	}
 	for i, step := range roll.Steps {
-		if step.Prepares {
-			d.Prepares = append(d.Prepares, roll.Clusters[i].Name)
+		if step.IsPreparing {
+			d.PreparingClusters = append(d.PreparingClusters, roll.Clusters[i].Name)
 		}
 	}
 }
 
-// markSites completes a decision's records with the facts that belong to their sites.
-func (in *Input) markSites(d *Decision, roll rolled) {
+// markSites completes a decision's unit records with the facts that outlive a unit at its site: whether the class has
+// ever run there, the state of its claim, and why it does not work there.
+func (in *Input) markSites(d *Decision, roll rolloutResult) {
 	in.markUntried(d.Units)
 	in.inheritVolumes(d.Units)
-	d.Again = Sooner(d.Again, in.markTroubles(d.Units, &roll.Status))
-	if passed, doubted := in.History.FirstTrial(d.Units); roll.Policy.Group != "" && (passed != nil || doubted != nil) {
-		d.Again = time.Millisecond
+	d.RequeueAfter = Sooner(d.RequeueAfter, in.markTroubles(d.Units, &roll.Status))
+	if passed, doubted := in.History.EvaluateUntried(d.Units); roll.Policy.Group != "" && (passed != nil || doubted != nil) {
+		d.RequeueAfter = time.Millisecond
 	}
 }
 
-// step returns the target of diff.
-func (in Input) step(roll rolled, places []model.PlacedCluster) desiredStep {
+// step returns the state that diff moves the unit records toward: the desired state, limited to the clusters that the
+// rollout has reached.
+func (in Input) step(roll rolloutResult, places []model.PlacedCluster) desiredStep {
 	s := desiredStep{
-		Desired: in.Desired, start: make(map[string]bool, len(roll.Steps)), places: places, known: in.Known, open: in.Open, capabilities: in.Capabilities,
-		revision: roll.Policy.Revision, hold: in.Doubts.holdsAll(), withdraws: roll.Withdraws,
+		Desired: in.Desired, start: make(map[string]bool, len(roll.Steps)), places: places, known: in.ClusterExists, open: in.MayCall, capabilities: in.Capabilities,
+		revision: roll.Policy.Revision, hold: in.VerificationLimits.blocksAll(), withdraws: roll.Withdraws,
 	}
 	for i, step := range roll.Steps {
-		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither || step.GoesBack != nil
+		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither || step.RevertsTo != nil
 	}
 	return s
 }
@@ -152,9 +160,9 @@ func (in Input) guard() storage.RecordUnitStatus {
 // command returns the command that records a decision.
 func (in Input) command(d Decision) storage.RecordUnitStatus {
 	c := in.guard()
-	c.Forget, c.Revision, c.Events = d.Forget, d.revision, d.Events
+	c.Forget, c.Revision, c.Events = d.RemoveDeployment, d.revision, d.Events
 	c.Put, c.Remove = changes(in.Stored.Units, d.Units)
-	if d.Forget {
+	if d.RemoveDeployment {
 		return c
 	}
 	c.KeepRevisionsFrom, c.DropRevisions = d.keepFrom, d.dropped
@@ -178,36 +186,38 @@ func (in Input) wantedBy(revision *model.Revision) model.ChangedBy {
 	return model.ChangedBy{}
 }
 
-// statusInput returns the input of package status, with the places and the rollout as they are recorded.
+// statusInput returns the input for package status. It uses the recorded placement and rollout status, which the caller
+// may override.
 func (in Input) statusInput(records []model.UnitStatus, by model.ChangedBy) status.Input {
 	d := &in.Stored.Deployment
 	return status.Input{
 		Deployment: *d, Desired: in.Desired, Stored: in.Stored.Units, Units: in.Units, Records: records,
 		Places: d.PlacedOn, Progress: d.RolloutStatus, Revision: d.Revision,
-		Known: in.Known, Outage: in.Outage, Site: in.Site, Capabilities: in.Capabilities, Delays: in.Insight.Delays,
-		Replicated: in.Insight.Replicated, Missing: in.Insight.Missing, Backups: in.Backups, BackedUp: in.BackedUp,
-		ShardType: in.ShardType, DefaultCluster: in.DefaultCluster, RestoreIndex: in.Stored.Restore,
-		CalmPeriod: in.CalmPeriod,
-		Now:        in.Now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
+		Known: in.ClusterExists, Outage: in.Outage, Site: in.Site, Capabilities: in.Capabilities, Delays: in.LeaderState.QueueDelays,
+		Replicated: in.LeaderState.Replicated, Missing: in.LeaderState.MissingObjects, Backups: in.Backups, BackedUp: in.BackedUp,
+		ShardType: in.ShardType, DefaultCluster: in.DefaultCluster, RestoreIndex: in.Stored.LastRestoreIndex,
+		StablePeriod: in.StablePeriod,
+		Now:          in.Now, By: by, TraceID: tracing.TraceIDOf(d.MadeBy().TraceParent),
 	}
 }
 
-// Warning returns an event about the deployment in one cluster.
+// Warning returns a Warning event about the deployment in one cluster.
 func (in Input) Warning(reason, cluster, message string) model.Event {
 	return model.Event{
 		At: in.Now, Type: model.EventWarning, Kind: model.EventAboutDeployment, Name: in.Stored.Deployment.Key, Cluster: cluster, Reason: reason, Message: message,
 	}
 }
 
-// RecordsReturn reports whether a decision is the first step of a rollback. The second step follows
+// BeginsRollback reports whether a decision is the first step of a rollback. The second step follows
 // at once.
-func (d Decision) RecordsReturn(in Input) bool {
+func (d Decision) BeginsRollback(in Input) bool {
 	before, now := in.Stored.Deployment.RolloutStatus, d.Observed.RolloutStatus
 	return now != nil && now.Phase == model.RolloutRolledBack && !status.SameRollout(before, now)
 }
 
-// MendsIn reports whether a change in a cluster is no release: the cluster gets a good revision, or takes over from another.
-func (d *Decision) MendsIn(cluster string) bool {
+// IsRepairIn reports whether the change in a cluster is a repair and not a release: the cluster gets a revision that
+// has already passed, or takes over from another cluster.
+func (d *Decision) IsRepairIn(cluster string) bool {
 	s := d.Observed.RolloutStatus
 	isRolledOut := s != nil && s.Phase == model.RolloutComplete
 	isRollingBack := s != nil && (s.Phase == model.RolloutRolledBack || s.Return)

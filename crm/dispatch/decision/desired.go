@@ -16,11 +16,11 @@ type DesiredBuilder struct {
 	Stored Stored
 	// Evictions holds the requests to leave clusters. A nil entry readmits the cluster.
 	Evictions map[string]*Eviction
-	// Stuck lists the clusters that the deployment could not leave when last asked.
-	Stuck []string
-	Now   time.Time
-	// Make plans the stored deployment, avoiding the given clusters.
-	Make func(avoided []model.AvoidedCluster) (plan.Plan, error)
+	// CannotLeave lists the clusters that the deployment could not leave when last asked.
+	CannotLeave []string
+	Now         time.Time
+	// MakePlan plans the stored deployment, avoiding the given clusters.
+	MakePlan func(avoided []model.AvoidedCluster) (plan.Plan, error)
 	// Unprobed returns the clusters that have not been probed yet.
 	Unprobed func() []string
 }
@@ -44,7 +44,7 @@ func (b DesiredBuilder) Build() status.Desired {
 			desired.Avoided = without(desired.Avoided, cluster)
 		}
 	}
-	made, err := b.Make(desired.Avoided)
+	made, err := b.MakePlan(desired.Avoided)
 	desired.Plan = made
 	if err != nil {
 		desired.Unplanned = true
@@ -59,8 +59,8 @@ func (b DesiredBuilder) Build() status.Desired {
 			b.leave(&desired, cluster, *wanted)
 		}
 	}
-	// Earlier requests that could not be met must still be reported.
-	for _, cluster := range b.Stuck {
+	// Keep reporting the clusters that the deployment failed to leave earlier.
+	for _, cluster := range b.CannotLeave {
 		if _, again := b.Evictions[cluster]; !again && slices.Contains(desired.Selected(), cluster) {
 			desired.Stuck = append(desired.Stuck, cluster)
 		}
@@ -77,7 +77,7 @@ func (b DesiredBuilder) tooSoon(desired *status.Desired, err *plan.Error) *plan.
 	if desired.Unprobed = b.Unprobed(); len(desired.Unprobed) == 0 {
 		return err
 	}
-	return plan.Errorf(model.ReasonAwaitingProbes, "%s", status.AwaitingText(desired.Unprobed))
+	return plan.Errorf(model.ReasonAwaitingProbes, "%s", status.AwaitingProbesText(desired.Unprobed))
 }
 
 // leave accepts a request to leave a cluster, if possible.
@@ -88,13 +88,13 @@ func (b DesiredBuilder) leave(desired *status.Desired, cluster string, wanted Ev
 	}
 	avoided := model.AvoidedCluster{Cluster: cluster, Reason: wanted.Reason, Message: wanted.Message, Since: b.Now}
 	trial := append(slices.Clone(desired.Avoided), avoided)
-	made, err := b.Make(trial)
+	made, err := b.MakePlan(trial)
 	moved := status.Desired{Plan: made}
 	if err != nil || len(made.Units) == 0 || slices.Contains(moved.Selected(), cluster) {
 		desired.Stuck = append(desired.Stuck, cluster)
 		return
 	}
-	desired.Plan, desired.Avoided, desired.Left = made, trial, append(desired.Left, avoided)
+	desired.Plan, desired.Avoided, desired.NewlyAvoided = made, trial, append(desired.NewlyAvoided, avoided)
 }
 
 func without(avoided []model.AvoidedCluster, cluster string) []model.AvoidedCluster {

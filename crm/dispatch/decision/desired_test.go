@@ -60,7 +60,7 @@ func TestDesiredState(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			i := DesiredBuilder{Evictions: c.asked, Stuck: c.stuck, Now: later, Make: make}
+			i := DesiredBuilder{Evictions: c.asked, CannotLeave: c.stuck, Now: later, MakePlan: make}
 			i.Stored.Package = &model.Package{}
 			i.Stored.Deployment.AvoidedClusters = c.avoided
 			w := i.Build()
@@ -73,10 +73,10 @@ func TestDesiredState(t *testing.T) {
 			if got := fmt.Sprint(w.Selected()); got != "["+c.selected+"]" {
 				t.Errorf("selected: got %s, want %s", got, c.selected)
 			}
-			if !slices.Equal(clusters(w.Avoided), c.recorded) || !slices.Equal(clusters(w.Left), c.left) || !slices.Equal(w.Stuck, c.want) {
-				t.Errorf("got avoided %v, left %v, stuck %v; want %v, %v, %v", clusters(w.Avoided), clusters(w.Left), w.Stuck, c.recorded, c.left, c.want)
+			if !slices.Equal(clusters(w.Avoided), c.recorded) || !slices.Equal(clusters(w.NewlyAvoided), c.left) || !slices.Equal(w.Stuck, c.want) {
+				t.Errorf("got avoided %v, left %v, stuck %v; want %v, %v, %v", clusters(w.Avoided), clusters(w.NewlyAvoided), w.Stuck, c.recorded, c.left, c.want)
 			}
-			for _, a := range w.Left {
+			for _, a := range w.NewlyAvoided {
 				if a.Reason != model.AvoidDrain || a.Message != "drained" || !a.Since.Equal(later) {
 					t.Errorf("got %+v, want what was asked, now", a)
 				}

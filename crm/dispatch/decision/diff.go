@@ -17,30 +17,29 @@ type desiredStep struct {
 	status.Desired
 	// hold means that everything stays as it is.
 	hold bool
-	// withdraw means that the plan was abandoned. Its units are deleted, the other units stay.
+	// withdraw means that the new revision was abandoned. Its units are deleted, and the other units stay.
 	withdraw bool
-	// withdraws is that of rollout.Decision.
+	// withdraws reports whether a cluster must get a revision of the group that lacks this deployment. It may be nil.
 	withdraws func(cluster string) bool
-	// start holds the clusters that are due a revision, whose unit may thus be created.
+	// start holds the clusters that the rollout allows to get a revision now. Only there may a unit be created or
+	// changed.
 	start map[string]bool
-	// places are the plan's places, each with the place that it replaces.
+	// places are the clusters that the plan selects. Each names the cluster that it replaces, if any.
 	places []model.PlacedCluster
 	// known reports whether a cluster exists, and open whether it may be called.
 	known, open func(cluster string) bool
-	// revision is the number of the update.
+	// revision is the number of the newest revision, which is being rolled out.
 	revision uint64
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
 }
 
-// diff moves unit records toward the desired state: it returns the records to store before any call
-// is made. Input and output are sorted. It is pure. The calls follow from each record's phase, see
-// NextCall.
+// diff moves unit records toward the desired state: it returns the records to store before any call is made. Input and
+// output are sorted. It is pure. The calls follow from each record's phase, see NextCall.
 //
-// A changed unit keeps its record if it can be changed in place, see plan.Keep; otherwise it gets a
-// new record. One old unit stays until its replacement runs, in the same cluster or in the cluster
-// that takes its place. Other old units are deleted at once. A unit whose deletion would lose
-// objects stays, see plan.Stake.
+// A changed unit keeps its record if it can be changed in place, see plan.MatchRecorded; otherwise it gets a new record. One old
+// unit stays until its replacement runs, in the same cluster or in the cluster that takes its place. Other old units
+// are deleted at once. A unit stays if its deletion would lose objects.
 func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	next := make([]model.UnitStatus, 0, max(len(have), len(s.Plan.Units)))
 	wanted, selected := s.wanted()
@@ -81,7 +80,7 @@ func (s desiredStep) crowded(have []model.UnitStatus, cluster string) bool {
 // time.
 func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
 	p := s.PlanIn(cluster)
-	if !slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !p.TakesOver(&u) }) {
+	if !slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !p.TakesOverVolume(&u) }) {
 		return false
 	}
 	return s.capabilitiesOf(cluster).Platform &&
@@ -96,7 +95,7 @@ func (s desiredStep) capabilitiesOf(cluster string) plan.Capabilities {
 	return s.capabilities(cluster)
 }
 
-// wanted returns the due units, and their clusters.
+// wanted returns the units that should run at this point of the rollout, and the set of their clusters.
 func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
 	due := s.DueUnits()
 	units, clusters = make(map[storage.UnitRef]*model.DeploymentUnit, len(due)), make(map[string]bool, len(due))
@@ -124,8 +123,8 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		return s.moveWithdrawn(record, unit != nil && record.Content() == unit.Content(), now)
 	case unit != nil:
 		return s.moveWanted(record, unit, now)
-	case record.Runs != "" && (plan.IsRefused(record) || plan.CouldServe(record) && s.PlanIn(record.Cluster).Spares(record.Cluster)):
-		// Without its change the unit is polled again, so it is seen to serve.
+	case record.Runs != "" && (plan.IsRefused(record) || plan.CouldServe(record) && s.PlanIn(record.Cluster).LeavesUnchanged(record.Cluster)):
+		// Drop the pending change, so that the unit gets status calls again, which show whether it still serves.
 		return s.move(takeBack(record, now), wanted, selected, kept, now)
 	}
 	return s.moveUnwanted(record, selected[record.Cluster], kept[record.Cluster] == record.ID, now)
@@ -145,7 +144,7 @@ func (s desiredStep) moveWithdrawn(record model.UnitStatus, hasContent bool, now
 // moveWanted is move for a record whose unit is in the plan.
 func (s desiredStep) moveWanted(record model.UnitStatus, unit *model.DeploymentUnit, now time.Time) model.UnitStatus {
 	p := s.PlanIn(record.Cluster)
-	if stake, _ := p.StakeIn(record.Cluster); (stake.Claim != "" || p.HoldsAll()) && record.Phase == model.UnitDeleting {
+	if stake, _ := p.UnitAtStakeIn(record.Cluster); (stake.Claim != "" || p.BlocksAllNewUnits()) && record.Phase == model.UnitDeleting {
 		return record // its pod would compete for the volume
 	}
 	if record.Phase == model.UnitDeleting && s.start[record.Cluster] {
@@ -158,16 +157,16 @@ func (s desiredStep) moveWanted(record model.UnitStatus, unit *model.DeploymentU
 // that cluster, and isKept that this unit must serve for now.
 func (s desiredStep) moveUnwanted(record model.UnitStatus, isSelected, isKept bool, now time.Time) model.UnitStatus {
 	switch p := s.PlanIn(record.Cluster); {
-	case atStake(p.Stakes, record), atStake(p.Leaving, record):
+	case atStake(p.UnitsAtStake, record), atStake(p.AwaitingHandover, record):
 		record.Runs = "" // the change in progress is no longer wanted
 		return record
-	case slices.Contains(p.UnknownEnvs, record.Cluster), isKept, !s.known(record.Cluster), p.Spares(record.Cluster):
+	case slices.Contains(p.UnknownEnvs, record.Cluster), isKept, !s.known(record.Cluster), p.LeavesUnchanged(record.Cluster):
 		return record
 	case isSelected && !s.start[record.Cluster] && plan.ServedOnVolume(record):
 		return record // the unit is lost, but its record says which objects the claim has
 	case isSelected:
 		return enter(record, model.UnitDeleting, "replaced", now)
-	case p.Everywhere() && p.HoldsAll():
+	case p.Everywhere() && p.BlocksAllNewUnits():
 		return record
 	}
 	for _, place := range s.places {
@@ -234,15 +233,15 @@ func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	if !isKnown {
 		return record
 	}
-	// Two reasons stay: one determines how the unit is deleted (see leaving), the other that no rollout
-	// waits for its pods.
+	// Two reasons must not be overwritten. ReasonObjectsCarried determines how the unit is deleted (see LeavingUnits).
+	// ReasonMachineLost tells a rollout not to wait for the unit's pods.
 	stays := record.Reason == model.ReasonObjectsCarried || record.Reason == model.ReasonMachineLost
 	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && !stays
 	switch {
 	case waits && !s.open(record.Cluster):
 		return sayReason(record, model.ReasonWaitingForCluster)
 	case record.Reason == model.ReasonWaitingForCluster:
-		return say(record, "", "")
+		return withMessage(record, "", "")
 	}
 	return record
 }
@@ -257,21 +256,22 @@ func enter(record model.UnitStatus, phase model.UnitPhase, message string, now t
 	if phase != model.UnitDeploying && phase != model.UnitDown {
 		record.OldRevision = 0 // no change is on its way any more
 	}
-	return say(record, "", message)
+	return withMessage(record, "", message)
 }
 
-// say gives a record a message about the unit as a whole, and its reason.
-func say(record model.UnitStatus, reason, message string) model.UnitStatus {
+// withMessage returns the record with a new reason and message. The message is about the whole unit, so Part and
+// Function are cleared.
+func withMessage(record model.UnitStatus, reason, message string) model.UnitStatus {
 	record.Reason, record.Message, record.Part, record.Function = reason, message, "", ""
 	return record
 }
 
 // sayReason is say with the fixed message of a reason.
 func sayReason(record model.UnitStatus, reason string) model.UnitStatus {
-	return say(record, reason, model.UnitMessage(reason))
+	return withMessage(record, reason, model.UnitMessage(reason))
 }
 
-// changes compares records before and after; both are sorted.
+// changes returns the records to write and to remove in order to turn before into after. Both must be sorted.
 func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove []storage.UnitRef) {
 	for _, record := range after {
 		if old, exists := storage.FindUnit(before, storage.RefOf(record)); !exists || !SameUnit(old, record) {
@@ -304,8 +304,8 @@ func SameTime(a, b *time.Time) bool {
 	return a.Equal(*b)
 }
 
-// markUntried marks the new records of sites that have never run the class. The stored records count too,
-// because a replaced unit's record ends in the command that adds its successor's.
+// markUntried sets Untried in the new records of sites that have never run the class. It also consults the stored
+// records, because a replaced unit's record is removed by the same command that adds its successor's record.
 func (in Input) markUntried(units []model.UnitStatus) {
 	for i := range units {
 		u := &units[i]
@@ -314,9 +314,10 @@ func (in Input) markUntried(units []model.UnitStatus) {
 			continue
 		}
 		if _, old := storage.FindUnit(in.Units, storage.RefOf(*u)); !old {
-			u.Untried = plan.IsUntried(in.Units, u.Cluster) && plan.IsUntried(in.Stored.Units, u.Cluster)
+			u.Untried = plan.NeverRanIn(in.Units, u.Cluster) && plan.NeverRanIn(in.Stored.Units, u.Cluster)
 		}
-		// An offline site may match again before its unit is gone. It returns as untried all the same.
+		// An offline site may be selected again before its old unit has been deleted. It must then count as a site that
+		// has never run the class.
 		u.Untried = u.Untried || u.Phase == model.UnitDeleting && p.UnitIn(u.Cluster) == nil
 	}
 }

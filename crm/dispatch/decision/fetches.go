@@ -8,28 +8,31 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Fetch is the download of the modules of some content at a site.
+// Fetch is the state of a site's download of a unit's WebAssembly modules. Content identifies the version of the unit
+// that the modules belong to.
 type Fetch struct {
 	Content string
-	rollout.Download
+	rollout.ModuleDownload
 }
 
-// downloadOf returns what a site lacks of the modules of a plan, which may be nil. Only an agent fetches in advance.
-func (in *Input) downloadOf(p *plan.Plan, cluster string) rollout.Download {
+// downloadOf returns the state of a site's download of the modules in plan p, which may be nil. It returns the zero
+// value for a cluster without an agent, because only agents download modules in advance.
+func (in *Input) downloadOf(p *plan.Plan, cluster string) rollout.ModuleDownload {
 	unit := withModules(p, cluster)
-	if unit == nil || !in.AsksSites || !model.IsSiteURL(in.Cluster(cluster).BaseURL) {
-		return rollout.Download{}
+	if unit == nil || !in.WaitsForSites || !model.IsSiteURL(in.Cluster(cluster).BaseURL) {
+		return rollout.ModuleDownload{}
 	}
 	if slices.ContainsFunc(plan.UnitsIn(in.Units, cluster), func(u model.UnitStatus) bool { return u.ID == unit.ID && u.CRMID != "" }) {
-		return rollout.Download{} // a change in place keeps the modules
+		return rollout.ModuleDownload{} // a change in place keeps the modules
 	}
-	if f := in.Insight.Fetches[cluster]; f.Content == unit.Content() {
-		return f.Download
+	if f := in.LeaderState.ModuleFetches[cluster]; f.Content == unit.Content() {
+		return f.ModuleDownload
 	}
-	return rollout.Download{Lacks: true}
+	return rollout.ModuleDownload{Incomplete: true}
 }
 
-// withModules returns the unit of a plan in a cluster if that has modules, and otherwise nil.
+// withModules returns the unit that plan p has in a cluster, if that unit has WebAssembly modules. Otherwise it returns
+// nil.
 func withModules(p *plan.Plan, cluster string) *model.DeploymentUnit {
 	if p == nil {
 		return nil
@@ -40,11 +43,11 @@ func withModules(p *plan.Plan, cluster string) *model.DeploymentUnit {
 	return nil
 }
 
-// unitsToFetch returns the units whose modules should reach their sites before these change.
-func (r rolled) unitsToFetch(update *plan.Plan) (units []model.DeploymentUnit) {
+// unitsToFetch returns the units whose modules their sites should download before the rollout changes those sites.
+func (r rolloutResult) unitsToFetch(update *plan.Plan) (units []model.DeploymentUnit) {
 	for i, step := range r.Steps {
 		var p *plan.Plan
-		if step.FetchesGood {
+		if step.FetchesGoodModules {
 			p = r.GoodPlan
 		} else if step.FetchesModules {
 			p = update

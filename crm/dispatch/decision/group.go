@@ -15,8 +15,8 @@ type Group []Input
 
 func (g Group) any(is func(Input) bool) bool { return slices.ContainsFunc(g, is) }
 
-// Oldest returns the member with the longest history, which has all revisions of the group.
-func (g Group) Oldest() *Input {
+// OldestMember returns the member with the longest revision history. That history has all revisions of the group.
+func (g Group) OldestMember() *Input {
 	oldest := &g[0]
 	for i := range g {
 		if len(g[i].History) > len(oldest.History) {
@@ -45,9 +45,9 @@ func (g Group) Decide() []Decision {
 		return []Decision{g[0].decideDeletion()}
 	}
 	g = g.withCommonPlanning()
-	rolls, decisions := make([]rolled, len(g)), make([]Decision, len(g))
+	rolls, decisions := make([]rolloutResult, len(g)), make([]Decision, len(g))
 	if !g.any(func(in Input) bool { return in.Desired.Unplanned && !in.Desired.MayRepair() }) {
-		rolls = g.roll()
+		rolls = g.decideRollout()
 	}
 	for i, in := range g {
 		if in.Desired.Unplanned {
@@ -60,8 +60,9 @@ func (g Group) Decide() []Decision {
 	return decisions
 }
 
-// withCommonPlanning returns a copy in which no member has a plan if one lacks it, because a revision needs all. A
-// withdrawn member needs none, and gets none.
+// withCommonPlanning returns a copy of the group in which no member has a plan if any member lacks one, because a
+// revision of the group needs the plans of all members. A member that was withdrawn from the group needs no plan, and
+// gets none.
 func (g Group) withCommonPlanning() Group {
 	culprit := slices.IndexFunc(g, func(in Input) bool { return in.Desired.Unplanned && !in.Stored.Deployment.IsWithdrawn() })
 	common := slices.Clone(g)
@@ -86,12 +87,12 @@ func (g Group) withCommonPlanning() Group {
 	return common
 }
 
-// Preliminaries returns the writes to a group's history that must precede its next decision. Usually there are none.
-func (g Group) Preliminaries() []Write {
+// PreliminaryWrites returns the writes to a group's history that must precede its next decision. Usually there are none.
+func (g Group) PreliminaryWrites() []Write {
 	if g[0].Stored.Deployment.Group() == "" {
 		return nil
 	}
-	subjects := make([]rollout.Subject, len(g))
+	subjects := make([]rollout.DeploymentInput, len(g))
 	for i := range g {
 		subjects[i] = g[i].subject(nil)
 	}
@@ -101,11 +102,11 @@ func (g Group) Preliminaries() []Write {
 	return append(g.rejoin(subjects), g.firstTrial()...)
 }
 
-// rejoin gives deleted members that were applied again their parts of the group's revisions. The last write gives
-// them the group's status, so a crash repeats all.
-func (g Group) rejoin(subjects []rollout.Subject) (writes []Write) {
-	theirs, isCurrent := &g.Oldest().Stored.Deployment, false
-	for _, parts := range rollout.Rejoins(subjects) {
+// rejoin returns the writes that restore the revision history of members that were deleted and then applied again. Only
+// the last write gives them the group's status, so after a crash all writes are repeated.
+func (g Group) rejoin(subjects []rollout.DeploymentInput) (writes []Write) {
+	theirs, isCurrent := &g.OldestMember().Stored.Deployment, false
+	for _, parts := range rollout.RejoinedParts(subjects) {
 		w := g.guards()
 		for i, part := range parts {
 			if w[i].Revision = part; part == nil {
@@ -116,7 +117,7 @@ func (g Group) rejoin(subjects []rollout.Subject) (writes []Write) {
 			if isCurrent = part.Revision == theirs.Revision && theirs.RolloutStatus != nil; isCurrent {
 				observed := d.DeploymentObserved
 				observed.Revision, observed.RolloutStatus = part.Revision, new(*theirs.RolloutStatus)
-				observed.ShardType, observed.DefaultCluster, observed.RestoreIndex = g[i].ShardType, g[i].DefaultCluster, g[i].Stored.Restore
+				observed.ShardType, observed.DefaultCluster, observed.RestoreIndex = g[i].ShardType, g[i].DefaultCluster, g[i].Stored.LastRestoreIndex
 				observed.RolloutStatus.Generation, w[i].Observed = d.Generation, &observed
 			}
 		}
@@ -129,7 +130,7 @@ func (g Group) rejoin(subjects []rollout.Subject) (writes []Write) {
 }
 
 // baseline returns the write that stores the first revision of a group that running deployments have joined, or nil.
-func (g Group) baseline(subjects []rollout.Subject) Write {
+func (g Group) baseline(subjects []rollout.DeploymentInput) Write {
 	parts := rollout.Baselines(subjects)
 	if parts == nil {
 		return nil

@@ -17,7 +17,7 @@ func (s desiredStep) newRecord(unit model.DeploymentUnit, now time.Time) model.U
 	return s.describe(record, unit)
 }
 
-// revisionIn returns the number of the revision whose plan governs a cluster.
+// revisionIn returns the number of the revision that a cluster should run.
 func (s desiredStep) revisionIn(cluster string) uint64 {
 	if earlier := s.Earlier[cluster]; earlier != nil {
 		return earlier.Revision
@@ -25,23 +25,22 @@ func (s desiredStep) revisionIn(cluster string) uint64 {
 	return s.revision
 }
 
-// describe adds to a record the facts that later changes depend on: the unit's content, the
-// settings of its data grid, and whether the data grid holds objects. Only the platform's units are
-// changed in place, so other records stay as they are.
+// describe adds to a record the facts that later changes depend on: what the unit runs, the settings of its data grid,
+// and whether the data grid holds objects. The facts about the data grid are recorded only for units of a platform CRM.
 func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit) model.UnitStatus {
 	record.StandsFor = unit.Content()
 	if record.StandsFor == record.ID {
 		record.StandsFor = "" // as in the records of earlier releases
 	}
 	if s.capabilitiesOf(record.Cluster).Platform {
-		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.PlanIn(record.Cluster).Stateful, plan.Copies(&unit)
+		record.Grid, record.Stateful, record.Copies = plan.GridDigestOf(unit), record.Stateful || s.PlanIn(record.Cluster).Stateful, plan.ReplicatesObjects(&unit)
 		record.Volume = unit.Volume
 	}
 	return record
 }
 
-// settle moves the record of a desired unit toward the desired content, once the rollout has
-// reached its cluster. The unit keeps its id and its data grid.
+// settle updates the record of a desired unit so that the unit is changed in place, once the rollout has reached its
+// cluster. The unit keeps its id and its data grid.
 func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
@@ -58,14 +57,15 @@ func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, 
 	if record.CRMID == "" {
 		return record // the cluster does not have the unit yet, so it is deployed with the desired content
 	}
-	// This also applies if a change is already in progress, because that change may have arrived.
+	// Treat the previous target as what the unit runs even if that change is still pending, because it may already have
+	// reached the cluster.
 	record.Runs = before
 	record.Phase = model.UnitRunning
 	return enter(record, model.UnitDeploying, fmt.Sprintf("the change to revision %d waits for the cluster", record.Revision), now)
 }
 
-// takeBack reverts the record of a unit whose change was abandoned before the cluster accepted it.
-// The unit keeps running its previous content.
+// takeBack reverts the record of a unit whose change was abandoned before the cluster accepted it. The unit keeps
+// running its previous version.
 func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
 	before := unknownContent                            // the change may still arrive
 	if plan.IsRefused(record) && record.Volume == nil { // a refused claim does not stop the rest of a change
@@ -80,7 +80,7 @@ func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
 }
 
 // atStake reports whether an unwanted unit must stay because it holds objects.
-func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
+func atStake(stakes []plan.UnitAtStake, record model.UnitStatus) bool {
 	for _, stake := range stakes {
 		if stake.Cluster == record.Cluster && stake.Unit == record.ID {
 			return true
@@ -94,5 +94,5 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
 	of := s.capabilitiesOf(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served || record.Reason == model.ReasonAwaitingAccess) && of.Platform &&
-		plan.HoldsObjects(s.Plan, record, of) && !s.Plan.Allows(record)
+		plan.HoldsObjects(s.Plan, record, of) && !s.Plan.AllowsLossOf(record)
 }

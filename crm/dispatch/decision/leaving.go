@@ -9,28 +9,29 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A unit that is leaving its cluster keeps running next to its successors until their data
-// grids have all its objects. The data grids copy the objects on their own.
+// When a deployment moves, the old unit keeps running until the data grids of its successors in other clusters have all
+// its objects. The data grids copy the objects on their own.
 
-// markLeaving gives a running unit a message for as long as it stays only for its objects.
-func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
+// markLeaving sets ReasonAwaitingCopies on each running unit that is kept only until its objects have been copied, and
+// clears that reason on all other units.
+func markLeaving(leaving []plan.UnitAtStake, units []model.UnitStatus) {
 	for i := range units {
 		u := &units[i]
-		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
+		switch stays := slices.Contains(leaving, plan.UnitAtStake{Cluster: u.Cluster, Unit: u.ID}); {
 		case stays && u.Phase == model.UnitRunning && u.Message == "":
 			*u = sayReason(*u, model.ReasonAwaitingCopies)
 		case !stays && u.Reason == model.ReasonAwaitingCopies:
-			*u = say(*u, "", "")
+			*u = withMessage(*u, "", "")
 		}
 	}
 }
 
-// Leaving returns the units that wait for their objects to be copied, or are being deleted because
-// the copy is complete. successors are the receiving units that are running and reachable. late reports
-// whether another successor is still expected.
-func (in Input) Leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
+// LeavingUnits returns the units that wait for their objects to be copied to other clusters, or are being deleted
+// because the copy is complete. successors are the receiving units that are running and reachable. late reports whether
+// another successor is still expected.
+func (in Input) LeavingUnits(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
-	for _, stake := range in.Desired.Leaving() {
+	for _, stake := range in.Desired.LeavingUnits() {
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
 	}
 	for _, unit := range units {
@@ -43,8 +44,8 @@ func (in Input) Leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]b
 	}
 	for _, unit := range status.RecordsOf(in.Desired.DueUnits(), units) {
 		switch {
-		case !in.Capabilities(unit.Cluster).Seen():
-		case unit.Phase == model.UnitRunning && in.Open(unit.Cluster):
+		case !in.Capabilities(unit.Cluster).HasKubernetesAccess():
+		case unit.Phase == model.UnitRunning && in.MayCall(unit.Cluster):
 			successors = append(successors, unit)
 		default:
 			late = true

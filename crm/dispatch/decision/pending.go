@@ -13,17 +13,22 @@ import (
 
 // Pending holds new information about a deployment that is not yet recorded.
 type Pending struct {
-	Results   map[storage.UnitRef]Result
+	// Results holds the results of the units' own calls.
+	Results map[storage.UnitRef]Result
+	// Reports holds observations of units from other sources, such as drift detection.
 	Reports   map[storage.UnitRef]Result
 	Evictions map[string]*Eviction
-	Stuck     []string
-	ClaimIn   string
-	// begun and revoked are the clusters in which the change of the deployment's group has begun, or is revoked.
+	// CannotLeave lists the clusters that the deployment could not leave when it was last asked to.
+	CannotLeave []string
+	// ClaimCluster is the cluster in which an existing volume claim of a new deployment was found, or "".
+	ClaimCluster string
+	// begun holds the clusters that have accepted the change of some member of the deployment's group. revoked holds
+	// the clusters in which the group's change is revoked because the window closed.
 	begun, revoked map[string]bool
 }
 
-// Apply updates the records with the pending updates. A call's own result is fresher than an
-// outside observation.
+// Apply returns the stored unit records, updated with the pending results and reports. The result of a unit's own call
+// is applied last, because it is fresher than a report.
 func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 	moved := make([]model.UnitStatus, 0, len(s.Units))
 	for _, unit := range s.Units {
@@ -31,7 +36,7 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 		if p.begun[unit.Cluster] {
 			unit.OldRevision = 0
 		}
-		if o, seen := p.Reports[ref]; seen && o.Found == nil {
+		if o, seen := p.Reports[ref]; seen && o.FoundUnit == nil {
 			unit, gone = ApplyResult(unit, o, now)
 		}
 		if o, learnt := p.Results[ref]; learnt {
@@ -47,15 +52,15 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 	return p.addFound(s, moved, now)
 }
 
-// A control plane that was rebuilt from documents has no record of the units that its predecessor
-// created, or of where they are. It would create empty units next to them, and clients would reach
-// the old and the new units at random. So for each new deployment it looks for notes on existing
-// units, see crm/dispatch/seek.go, and continues with the units that it finds.
+// A control plane that was rebuilt from documents has no record of the units that its predecessor created, or of where
+// they are. It would create empty units next to them, and clients would reach the old and the new units at random. So
+// for each new deployment it searches the clusters for units whose note (crm.Note) names that deployment, and adopts
+// them; see crm/dispatch/search.go.
 
-// foundText is the message in the record of a unit that was found this way.
+// foundText is the message in the record of a unit that was found running in a cluster without a record.
 const foundText = "found running, without a record of it"
 
-// addFound adds the records of units that were found.
+// addFound adds a record for each unit that was found in a cluster and has no record yet.
 func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []model.UnitStatus {
 	d, count := &s.Deployment, len(units)
 	for ref, note := range p.found() {
@@ -66,11 +71,11 @@ func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []m
 			continue
 		}
 		units = append(units, model.UnitStatus{
-			ID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster, Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, LastTransitionTime: now, Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Verification: model.Verification{State: model.Unverified},
+			ID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster, Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, LastTransitionTime: now, Grid: note.GridDigest, Stateful: note.Stateful, Copies: note.Replicates, Verification: model.Verification{State: model.Unverified},
 			UnitCall:    model.UnitCall{CRMID: note.Unit, Message: foundText, Served: note.Stateful},
 			UnitStorage: model.UnitStorage{Volume: note.Volume},
 		})
-		if last := s.lastSeenIn(ref.Cluster); last != nil && p.Results[storage.RefOf(*last)].Found != nil {
+		if last := s.lastSeenIn(ref.Cluster); last != nil && p.Results[storage.RefOf(*last)].FoundUnit != nil {
 			goBack(&units[len(units)-1], last, now)
 		}
 	}
@@ -80,8 +85,8 @@ func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []m
 	return units
 }
 
-// lastSeenIn returns the record of a cluster in which this control plane has seen the deployment run since the last
-// restore, or nil.
+// lastSeenIn returns the deployment's unit record in a cluster, if this control plane has seen the deployment run there
+// since the last restore. Otherwise it returns nil.
 func (s Stored) lastSeenIn(cluster string) *model.UnitStatus {
 	u := plan.NewestWanted(plan.UnitsIn(s.Units, cluster))
 	if u == nil || s.WasRestored() || u.Verification.State != "" {
@@ -93,9 +98,10 @@ func (s Stored) lastSeenIn(cluster string) *model.UnitStatus {
 	return u
 }
 
-// goBack describes a unit that was found in place of the last one. The site has started from an old disk, so the records
-// of the other sites stay trusted, and this one changes in its turn. It keeps its number, or a second backup before
-// that revision would have the old objects.
+// goBack completes the record of a unit that was found instead of last, the unit that we last saw at the site. This
+// means that the site has started from an old disk. So the record needs no verification, the other sites' records stay
+// trusted, and the rollout updates this site as usual. The record keeps the revision number of last. Otherwise a second
+// backup before that revision would be made, and would hold the old objects.
 func goBack(found, last *model.UnitStatus, now time.Time) {
 	if last.UsesClaim() {
 		inherit(found, last)
@@ -113,11 +119,11 @@ func (p Pending) found() map[storage.UnitRef]*crm.Note {
 	}
 	for _, heard := range []map[storage.UnitRef]Result{p.Results, p.Reports} {
 		for ref, o := range heard {
-			if o.Found != nil {
-				add(ref.Cluster, o.Found)
+			if o.FoundUnit != nil {
+				add(ref.Cluster, o.FoundUnit)
 			}
-			if o.Seen != nil {
-				for _, note := range o.Seen.Others {
+			if o.Observation != nil {
+				for _, note := range o.Observation.OtherUnits {
 					add(ref.Cluster, &note)
 				}
 			}
@@ -126,9 +132,9 @@ func (p Pending) found() map[storage.UnitRef]*crm.Note {
 	return all
 }
 
-// PlaceFound marks a new deployment as placed in the clusters where its units or its claim were
+// PlaceWhereFound marks a new deployment as placed in the clusters where its units or its claim were
 // found.
-func (p Pending) PlaceFound(d *model.Deployment) {
+func (p Pending) PlaceWhereFound(d *model.Deployment) {
 	if !IsNew(*d) || d.Everywhere() {
 		return
 	}
@@ -141,15 +147,16 @@ func (p Pending) PlaceFound(d *model.Deployment) {
 			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
 		}
 	}
-	if len(d.PlacedOn) == 0 && p.ClaimIn != "" {
-		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: p.ClaimIn}}
+	if len(d.PlacedOn) == 0 && p.ClaimCluster != "" {
+		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.ReplicatingShardType, plan.ClaimNameOf(d), []model.PlacedCluster{{Cluster: p.ClaimCluster}}
 		d.Defaults.Volume = d.Defaults.Safe
 	}
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }
 
-// TakeFoundDefaults gives a deployment the defaults of the units that were found, so that its plan continues them. A
-// site's unit is found only after the first plan. Once a recorded unit has served, the recorded defaults stay.
+// TakeFoundDefaults gives a deployment the defaults with which its discovered units were created, so that its plan
+// keeps those units. This also applies after the first plan, because a unit at a site is found only then. Once a
+// recorded unit has served, the recorded defaults stay.
 func (p Pending) TakeFoundDefaults(s *Stored) {
 	if slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return u.Served || u.Phase == model.UnitRunning }) {
 		return
@@ -162,9 +169,9 @@ func (p Pending) TakeFoundDefaults(s *Stored) {
 	}
 }
 
-// NoVolume returns why a deployment falls back to memory, or "" if it does not. With the safe defaults, a claim
-// that is only slow to bind is no such cause.
-func (p Pending) NoVolume(d *model.Deployment, units []model.UnitStatus) string {
+// NoVolumeReason returns why a deployment falls back from a volume to memory, or "" if it does not. With Defaults.Safe,
+// a claim that is only slow to bind does not cause that fallback.
+func (p Pending) NoVolumeReason(d *model.Deployment, units []model.UnitStatus) string {
 	if slices.ContainsFunc(units, plan.ServedOnVolume) {
 		return ""
 	}

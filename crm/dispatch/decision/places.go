@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// settlePlaces matches the places of a plan with the existing units. The plan says which place
-// replaces which. The state of the old units determines which of them stays meanwhile, and for how
-// long. The result is recorded, so that it also applies under the next leader. It is pure.
+// settlePlaces matches the planned placement with the existing units. The plan says which cluster replaces which. The
+// state of the old units determines which of them keeps running until its replacement runs. The result is recorded, so
+// that it also applies under the next leader. It is pure.
 func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatus) (places []model.PlacedCluster, moves []status.Movement) {
 	places = slices.Clone(planned)
 	for i := range places {
@@ -26,15 +26,15 @@ func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatu
 			continue
 		}
 		from := before[at]
-		moves = append(moves, status.Movement{From: from.Cluster, To: p.Cluster, Back: from.For == p.Cluster})
+		moves = append(moves, status.Movement{From: from.Cluster, To: p.Cluster, IsFailback: from.For == p.Cluster})
 		p.Replaces = replaced(from, planned, units)
 	}
 	return places, moves
 }
 
-// replaced returns the cluster whose unit stays while the successor of a place starts. This is the
-// place itself if its unit is running or it replaced nothing. Otherwise it is the cluster that the
-// place was meant to replace.
+// replaced returns the cluster whose unit keeps running while the deployment moves away from the cluster from. That is
+// from itself if its unit is running or it replaced no other cluster. Otherwise it is the cluster that from was meant
+// to replace.
 func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []model.UnitStatus) string {
 	serves := slices.ContainsFunc(units, func(u model.UnitStatus) bool {
 		return u.Cluster == from.Cluster && u.Phase == model.UnitRunning
@@ -48,7 +48,7 @@ func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []mo
 	return ""
 }
 
-// holds reports whether a cluster that is no longer a place has a unit that could serve.
+// holds reports whether a cluster is no longer selected, but still has a unit that could serve.
 func holds(places []model.PlacedCluster, units []model.UnitStatus, cluster string) bool {
 	return cluster != "" && !plan.IsPlaced(places, cluster) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool {

@@ -64,7 +64,7 @@ func TestSettlePlaces(t *testing.T) {
 			}
 			for _, m := range moves {
 				back := ""
-				if m.Back {
+				if m.IsFailback {
 					back = " back"
 				}
 				gotMoves = append(gotMoves, fmt.Sprintf("%s>%s%s", m.From, m.To, back))

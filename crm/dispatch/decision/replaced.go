@@ -10,10 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReplacesProven reports whether the newest revision is proven, and a release is about to replace it. A user who
-// applies an earlier version again has not released anything.
-func (g Group) ReplacesProven() bool {
-	oldest := g.Oldest()
+// ReplacesProvenRevision reports whether a new release is about to replace a proven revision. A revision is proven if
+// it has passed in some clusters and waits only for the windows of others. Applying an earlier version again does not
+// count as a release.
+func (g Group) ReplacesProvenRevision() bool {
+	oldest := g.OldestMember()
 	if oldest.Stored.Revision == nil || g.any(Input.keepsProven) {
 		return false
 	}
@@ -23,7 +24,8 @@ func (g Group) ReplacesProven() bool {
 			return own == nil || !own.IsPlannedAs(in.Desired.Plan.Template, in.Desired.Plan.ClassSpec)
 		})
 	}
-	// Otherwise only the planning has changed.
+	// A release needs an edit of the deployment or its package. Without one, the plan differs only because planning
+	// gives another result.
 	isEdited := func(in Input) bool {
 		return in.Stored.Revision == nil || changedSince(in.Stored, model.Revision{PackageResourceVersion: in.Stored.Package.ResourceVersion}) != ""
 	}
@@ -39,16 +41,17 @@ func (in Input) keepsProven() bool {
 	}
 	isRelease := !in.Desired.Deleting && !in.Desired.Unplanned && d.PinnedTo() == 0
 	isPaused := d.Rollout != nil && d.Rollout.Paused
-	return !isRelease || isPaused || in.Doubts.holdsAll()
+	return !isRelease || isPaused || in.VerificationLimits.blocksAll()
 }
 
-// LastCalls returns the calls of all members' checks, in some of the clusters that the newest revision has changed.
-func (g Group) LastCalls() (calls []CheckCall) {
+// FinalCheckCalls returns the check calls to make before a proven revision is replaced. They cover the checks of all
+// members, in a limited number of the clusters that the revision has changed.
+func (g Group) FinalCheckCalls() (calls []CheckCall) {
 	var clusters []string
 	for _, in := range g {
 		for _, u := range in.Units {
 			isChanged := u.Revision == in.Stored.Deployment.Revision && in.answers(u) && u.Excuse == ""
-			if isChanged && len(clusters) < rollout.MostRechecks && !slices.Contains(clusters, u.Cluster) {
+			if isChanged && len(clusters) < rollout.MaxRechecks && !slices.Contains(clusters, u.Cluster) {
 				clusters = append(clusters, u.Cluster)
 			}
 		}
@@ -70,8 +73,9 @@ func (in Input) answers(u model.UnitStatus) bool {
 	return u.Phase == model.UnitRunning && u.Fullness() == "" && in.Site(u.Cluster).Link == rollout.Online
 }
 
-// Judge returns the write that makes the proven revision good, or rejects it if its last check has failed.
-func (g Group) Judge(failure *model.Rejection) Write {
+// AcceptOrRejectRevision returns the write that marks the newest revision as provisionally good. If failure is not nil,
+// because the revision's final check has failed, the write marks it as rejected instead.
+func (g Group) AcceptOrRejectRevision(failure *model.Rejection) Write {
 	w := g.guards()
 	for i, in := range g {
 		if in.Stored.Revision == nil {

@@ -19,38 +19,39 @@ type Result struct {
 	Err  error
 	// CRMID is the CRM's id of a deployed unit.
 	CRMID string
-	// Found is a unit of the deployment that runs in the cluster but has no record.
-	Found *crm.Note
-	// Seen is the result of a look.
-	Seen *Sighting
-	// Verdict comes from a status call. A refused change has its Phase, and a failed deploy call its
-	// NoVolume. ReplacesMessage means that its message may replace the recorded one.
+	// FoundUnit is the note of a unit of the deployment that runs in the cluster but has no record.
+	FoundUnit *crm.Note
+	// Observation is the result of a CallVerify.
+	Observation *UnitObservation
+	// Verdict is the unit's phase and message, as a status call found them. A refused change call sets only its Phase,
+	// and a failed deploy call only its NoVolumeReason. ReplacesMessage means that the verdict's message may replace the
+	// recorded message.
 	unitphase.Verdict
 	ReplacesMessage bool
-	// Lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
-	// stop.
-	Lingers bool
-	// SiteReplaced is the value for model.UnitStatus.SiteReplaced.
+	// GridMayStillRun means that the cluster confirmed the unit's deletion, but we cannot see whether its data grid has
+	// stopped.
+	GridMayStillRun bool
+	// SiteReplaced is when the site was last joined with --replace. It is stored in model.UnitStatus.SiteReplaced.
 	SiteReplaced int64
-	// Content is what a unit was changed to.
+	// Content identifies the version of the unit that the call was made for.
 	Content string
-	// Doubt explains why it is unknown whether the successors have the objects of a leaving unit.
-	Doubt string
-	// Carried means that the successors have the objects of a leaving unit. Copied is when they were
-	// seen to receive some.
-	Carried bool
-	Copied  time.Time
+	// ComparisonError says why we could not find out whether the unit's successors in other clusters have its objects.
+	ComparisonError string
+	// ObjectsCopied means that the unit's successors in other clusters have all its objects. CopiedAt is when they were
+	// seen to receive new objects.
+	ObjectsCopied bool
+	CopiedAt      time.Time
 	// Attempt and RetryAt are set for a failed call: the number of consecutive failures including
 	// this one, and the time of the retry.
 	Attempt uint32
 	RetryAt time.Time
-	// Revoked means that no call was made, because the window of the change has closed. MayHaveArrived means that we
-	// can't see whether an earlier call for it has.
+	// Revoked means that no call was made, because the cluster's window closed before the change began. MayHaveArrived
+	// means that we cannot see whether an earlier call for this change has reached the cluster.
 	Revoked, MayHaveArrived bool
-	// Repeated means that the call failed like the previous one, so its error is already recorded.
-	Repeated bool
-	// Uncertain means that an earlier deploy call may still arrive, so a deletion is not final yet.
-	Uncertain bool
+	// IsRepeatedFailure means that the call failed like the previous one, so its error is already recorded.
+	IsRepeatedFailure bool
+	// DeletionUncertain means that an earlier deploy call may still arrive, so a deletion is not final yet.
+	DeletionUncertain bool
 }
 
 // ApplyResult updates a record with the result of a call. It is pure. gone reports that the unit
@@ -61,7 +62,7 @@ func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.U
 		return revoke(record, o, now), false
 	}
 	next = record
-	if o.Err == nil && o.Call == CallDeploy && o.Found == nil && o.Seen == nil {
+	if o.Err == nil && o.Call == CallDeploy && o.FoundUnit == nil && o.Observation == nil {
 		next.CRMID, next.RuntimeGeneration = o.CRMID, 0
 	}
 	if o.Err == nil && o.Call == CallDelete {
@@ -72,18 +73,18 @@ func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.U
 		return next, false // the desired content has changed meanwhile
 	case o.Err != nil:
 		return applyFailure(next, o, now), false
-	case o.Seen != nil:
-		return applySighting(next, o.Seen, now)
-	case o.Call == CallDelete && o.Uncertain && o.Lingers:
-		return say(next, "", lingersText), false
+	case o.Observation != nil:
+		return applyObservation(next, o.Observation, now)
+	case o.Call == CallDelete && o.DeletionUncertain && o.GridMayStillRun:
+		return withMessage(next, "", lingersText), false
 	case o.Call == CallDelete:
-		return next, !o.Uncertain
-	case o.Found != nil:
+		return next, !o.DeletionUncertain
+	case o.FoundUnit != nil:
 		return next, true // the unit that was found replaces this one
 	case o.Call == CallDeploy:
 		next = enter(next, model.UnitDeploying, "", now)
 	case o.Call == CallChange:
-		next = enter(say(next, "", ""), model.UnitDeploying, "", now)
+		next = enter(withMessage(next, "", ""), model.UnitDeploying, "", now)
 		next.Runs, next.OldRevision = "", 0
 	case o.Call == CallStatus:
 		next = applyCondition(next, o, now)
@@ -92,11 +93,11 @@ func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.U
 			next.Phase = model.UnitRunning
 			next = enter(next, model.UnitDeploying, "it runs something else than is wanted", now)
 		}
-		if o.Carried {
+		if o.ObjectsCopied {
 			next = sayReason(enter(next, model.UnitDeleting, "", now), model.ReasonObjectsCarried)
 		}
 	}
-	next.LastError, next.Attempts, next.NextRetryAt = o.Doubt, 0, nil
+	next.LastError, next.Attempts, next.NextRetryAt = o.ComparisonError, 0, nil
 	return next, false
 }
 
@@ -111,21 +112,21 @@ func applyFailure(record model.UnitStatus, o Result, now time.Time) model.UnitSt
 	case class == crm.ClassCanceled:
 		return record
 	case class == crm.ClassPending && errors.Is(o.Err, kube.ErrMachineLost):
-		return say(record, model.ReasonMachineLost, failureText(o))
-	case class == crm.ClassPending && (errors.Is(o.Err, kube.ErrOtherLayout) || errors.Is(o.Err, kube.ErrOtherProject)):
-		return say(record, model.ReasonObjectsAtStake, failureText(o))
+		return withMessage(record, model.ReasonMachineLost, failureText(o))
+	case class == crm.ClassPending && (errors.Is(o.Err, kube.ErrLayoutMismatch) || errors.Is(o.Err, kube.ErrOtherProject)):
+		return withMessage(record, model.ReasonObjectsAtStake, failureText(o))
 	case class == crm.ClassPending:
-		return say(record, "", failureText(o))
+		return withMessage(record, "", failureText(o))
 	case (o.Call == CallStatus || o.Call == CallChange) && class == crm.ClassNotFound:
 		return lose(record, now)
-	case o.Call == CallChange && crm.Refused(o.Err) && o.Phase != model.UnitDown:
+	case o.Call == CallChange && crm.IsRejection(o.Err) && o.Phase != model.UnitDown:
 		record = sayReason(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
-	case (o.Call == CallDeploy || o.Call == CallChange) && crm.Refused(o.Err):
+	case (o.Call == CallDeploy || o.Call == CallChange) && crm.IsRejection(o.Err):
 		record = sayReason(enter(record, model.UnitDown, "", now), model.ReasonRefused)
 	}
 	if IsSettled(record) {
-		// This call only reads, so a repeated failure is not recorded each time.
-		if !o.Repeated || record.LastError == "" {
+		// A unit that is not in transition gets only status calls, so a repeated failure is not recorded each time.
+		if !o.IsRepeatedFailure || record.LastError == "" {
 			record.LastError = failureText(o)
 		}
 		return record
@@ -144,8 +145,8 @@ func lose(record model.UnitStatus, now time.Time) model.UnitStatus {
 	return record
 }
 
-// fencedText explains why a cluster refuses a leader that is still in office. If the leader had
-// been deposed, the run would have ended.
+// fencedText explains why a cluster refuses the term of a node that is still the leader. If the node had been deposed,
+// its dispatcher would have stopped.
 const fencedText = "the cluster has seen a newer term than that of this leader, of another control plane or of this one before it was rebuilt"
 
 const lostText = "cluster no longer knew the unit"
@@ -162,8 +163,8 @@ func failureText(o Result) string {
 	return o.Call + ": " + crm.Printable(o.Err.Error())
 }
 
-// HasMessage reports whether a message adds anything to its phase.
-func HasMessage(o Result) bool { return o.Message != "" && !o.Echo }
+// HasMessage reports whether a result has a message that says more than the unit's phase does.
+func HasMessage(o Result) bool { return o.Message != "" && !o.MessageRepeatsCondition }
 
 // StatusResult returns the result of a status call, with a message that is safe to store.
 func StatusResult(v unitphase.Verdict, err error) Result {
@@ -171,14 +172,14 @@ func StatusResult(v unitphase.Verdict, err error) Result {
 		return Result{Call: CallStatus, Err: err}
 	}
 	v.NoVolume = crm.Printable(v.NoVolume)
-	if !v.Whole {
+	if !v.NoTruncate {
 		v.Message = crm.Printable(v.Message)
 	}
 	return Result{Call: CallStatus, Verdict: v}
 }
 
-// ReportedResult is StatusResult for a CRM's word. If the CRM only remembers that it once had the unit, the unit
-// counts as lost.
+// ReportedResult returns the result of a status call from the state that the CRM reports for a unit. If the CRM reports
+// the unit as deleted or terminated, the unit counts as lost.
 func ReportedResult(cluster string, f unitphase.Facts) Result {
 	if unitphase.Gone(f.Report.Condition) {
 		return StatusResult(unitphase.Verdict{}, LostError(cluster, "says that the unit is "+strings.ToLower(f.Report.Condition)))
@@ -191,38 +192,40 @@ func LostError(cluster, reason string) error {
 	return &crm.CallError{Cluster: cluster, Call: CallStatus, Class: crm.ClassNotFound, Message: reason}
 }
 
-// Sighting is what a look has seen of a unit.
-type Sighting struct {
+// UnitObservation is what a CallVerify has found out about a unit in its cluster.
+type UnitObservation struct {
 	Gone bool
-	// Functions is a digest of the unit's functions. It is empty without access to Kubernetes, which blind reports.
-	Functions string
-	Blind     bool
-	// Others are the deployment's other units in the cluster.
-	Others []crm.Note
+	// FunctionsDigest is a digest of the functions that the unit has in the cluster. It is empty if NoKubernetesAccess
+	// is set.
+	FunctionsDigest    string
+	NoKubernetesAccess bool
+	// OtherUnits are the deployment's other units in the cluster.
+	OtherUnits []crm.Note
 }
 
-// applySighting is ApplyResult for a look. The data grid of a unit never changes, so only its functions can differ
-// from the record. A record that ends up as Differs may still match the plan, see verifier.adopt.
-func applySighting(record model.UnitStatus, seen *Sighting, now time.Time) (next model.UnitStatus, gone bool) {
+// applyObservation updates a record with the result of a CallVerify. The data grid of a unit never changes, so only its
+// functions can differ from the record. A record that ends up in the state Differs may still match the plan, see
+// verifier.adopt.
+func applyObservation(record model.UnitStatus, seen *UnitObservation, now time.Time) (next model.UnitStatus, gone bool) {
 	recorded := record.Verification.Functions
 	record.Verification, record.LastError, record.Attempts, record.NextRetryAt = model.Verification{}, "", 0, nil
 	switch {
-	case seen.Gone && len(seen.Others) > 0:
+	case seen.Gone && len(seen.OtherUnits) > 0:
 		return record, true
 	case seen.Gone && plan.CouldServe(record):
-		if seen.Blind { // a newer unit may run in its place
+		if seen.NoKubernetesAccess { // a newer unit may run in its place
 			record.Verification.State = model.Differs
 		}
 		return lose(record, now), false
 	case seen.Gone:
-	case seen.Blind:
+	case seen.NoKubernetesAccess:
 		record.Verification = model.Verification{State: model.Unseen, Functions: recorded}
-	case seen.Functions != recorded, record.Phase == model.UnitDeleting: // a later rollback may have kept the unit
+	case seen.FunctionsDigest != recorded, record.Phase == model.UnitDeleting: // a later rollback may have kept the unit
 		if !plan.CouldServe(record) {
 			record = enter(record, model.UnitDeploying, foundText, now)
 		}
 		record.CRMID, record.StandsFor, record.Runs = cmp.Or(record.CRMID, record.ID), unknownContent, ""
-		record.Verification = model.Verification{State: model.Differs, Functions: seen.Functions}
+		record.Verification = model.Verification{State: model.Differs, Functions: seen.FunctionsDigest}
 	}
 	return record, false
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// sign completes the revisions that the members begin or reject. It also gives each input the history that its
-// situation has.
+// sign sets the time, author and cause of the members' new revisions, and of the rejections that come with them. It
+// also copies each member's revision history from its rollout.Situation into its Input.
 func (g Group) sign(situations rollout.Group) {
 	var by model.ChangedBy
 	var begun []int
@@ -60,8 +60,9 @@ func senderOf(s Stored, changed string) model.ChangedBy {
 	return d.ChangedBy
 }
 
-// causeOf describes how a new revision that is no rollback to a good one relates to an identical earlier one. It
-// counts as a return only if one was requested, not if a user just applies an old document again.
+// causeOf returns the cause to record for a new revision that has the same content as an earlier one, or "". It is not
+// used for a rollback to a good revision. The cause names a rollback only if one was requested, and not if a user just
+// applies an old document again.
 func causeOf(d *model.Deployment, revision model.Revision, history rollout.History) string {
 	cause := ""
 	for _, earlier := range history {
@@ -119,19 +120,19 @@ func nameOf(revision model.Revision, pkg string) string {
 	return name
 }
 
-// revisionToStore returns the update if it is new or has changed, and otherwise nil. A good revision stores the
-// document that it last passed with, so that a rollback returns to those clusters.
-func (in Input) revisionToStore(roll rolled) *model.Revision {
+// revisionToStore returns the newest revision if it is new or has changed, and otherwise nil. A good revision stores
+// the deployment document that it last passed with, so that a rollback returns to that document's clusters.
+func (in Input) revisionToStore(roll rolloutResult) *model.Revision {
 	revision, d, p := roll.Update, &in.Stored.Deployment, &in.Desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
-	revision.LiftsWindows = revision.LiftsWindows && !roll.EndsLift
+	revision.LiftsWindows = revision.LiftsWindows && !roll.EndsWindowOverride
 	isGood := revision.GoodSince != nil && revision.Rejected == nil && !revision.Provisional
 	switch {
 	case hasPassed && (!isGood || revision.Generation != d.Generation):
-		revision.Provisional, revision.Rejected, revision.Untried = false, nil, len(roll.Policy.Untried) > 0
+		revision.Provisional, revision.Rejected, revision.Untried = false, nil, len(roll.Policy.UntriedMembers) > 0
 		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.Now), d.Generation
 		if !revision.Withdrawn {
-			revision.Deployment, revision.Bindings, revision.Class = rollout.Document(*d, p), p.Bindings, &p.ClassSpec
+			revision.Deployment, revision.Bindings, revision.Class = rollout.DocumentForRevision(*d, p), p.Bindings, &p.ClassSpec
 		}
 		revision.PackageResourceVersion = in.Stored.Package.ResourceVersion
 	case roll.Status.Reason == model.RolloutCheckFailed && revision.Rejected == nil && in.History.MayReject(&revision):
@@ -140,13 +141,14 @@ func (in Input) revisionToStore(roll rolled) *model.Revision {
 		revision.Rejected = nil // a resume has disproved the failure
 	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
 		revision.Class = &p.ClassSpec // it was stored without its class, and a recorded unit proves this one
-	case revision.Revision == d.Revision && !roll.EndsLift:
+	case revision.Revision == d.Revision && !roll.EndsWindowOverride:
 		return nil
 	}
 	return &revision
 }
 
-// signRejections gives their time and their cause or author to the rejections that a rollback brings.
+// signRejections fills in the rejection of each revision that a rollback undoes: the time, and either the failure that
+// caused the rollback or the user who requested it.
 func (in Input) signRejections(rejected []model.Revision, by model.ChangedBy) {
 	s := cmp.Or(in.Stored.Deployment.RolloutStatus, &model.RolloutStatus{})
 	for i := range rejected {
@@ -157,7 +159,8 @@ func (in Input) signRejections(rejected []model.Revision, by model.ChangedBy) {
 	}
 }
 
-// rejection returns one of now, with the failure that a status has.
+// rejection returns a rejection with the current time. If s shows a failed or rolled-back rollout, the rejection also
+// has the cause and a cluster in which the rollout failed.
 func (in Input) rejection(s *model.RolloutStatus) *model.Rejection {
 	why := &model.Rejection{At: in.Now}
 	if s.Phase == model.RolloutRolledBack || s.Phase == model.RolloutFailed {
@@ -175,7 +178,8 @@ func (in Input) rejection(s *model.RolloutStatus) *model.Rejection {
 	return why
 }
 
-// dropUnused lets a new revision make room for itself. A revision of a group stays as long as any member uses it.
+// dropUnused marks unused old revisions for deletion whenever a new revision is created. A revision of a group stays as
+// long as any member uses it.
 func (g Group) dropUnused(decisions []Decision) {
 	if first := decisions[0].revision; first == nil || first.Revision == g[0].Stored.Deployment.Revision {
 		return
@@ -184,7 +188,7 @@ func (g Group) dropUnused(decisions []Decision) {
 	for i, in := range g {
 		d := &decisions[i]
 		histories[i] = append(slices.Clone(in.History), *d.revision)
-		for _, r := range d.Amended {
+		for _, r := range d.AmendedRevisions {
 			*histories[i].Find(r.Revision) = r
 		}
 		d.dropped = histories[i].Unused(slices.Concat(in.Stored.Units, d.Units), in.Stored.Deployment.PinnedTo())

@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// automaticRollback returns the leader's own rollback, if no user has changed a member or the package since.
+// automaticRollback describes the rollback that the leader made on its own, for the status. It returns the zero value
+// if there was none, or if a user has changed a member or the package since.
 func (g Group) automaticRollback(situations rollout.Group) (none model.AutomaticRollback) {
 	for i, in := range g {
 		if !in.Stored.isAsRolledBack(&situations[i].Update) {
@@ -23,7 +24,8 @@ func (g Group) automaticRollback(situations rollout.Group) (none model.Automatic
 	return model.AutomaticRollback{Revision: givenUp.Revision, At: why.At, Cause: why.Cause, Cluster: why.Cluster}
 }
 
-// isAsRolledBack reports whether the update is a rollback, and nothing but that has changed since the last decision.
+// isAsRolledBack reports whether update, the newest revision, is a rollback, and nothing else has changed since the
+// last decision.
 func (s Stored) isAsRolledBack(update *model.Revision) bool {
 	d, was := &s.Deployment, s.Deployment.RolloutStatus
 	switch {

@@ -11,18 +11,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// rolled is what package rollout has read and decided about a deployment.
-type rolled struct {
+// rolloutResult holds what package rollout has read and decided about a deployment.
+type rolloutResult struct {
 	rollout.Situation
 	rollout.Decision
-	// places are those that will be recorded, and moves led to them.
+	// places is the placement that will be recorded, and moves lists the moves between clusters that led to it.
 	places []model.PlacedCluster
 	moves  []status.Movement
 }
 
-// roll decides which revision each cluster is due.
-func (g Group) roll() []rolled {
-	rolls, subjects := make([]rolled, len(g)), make([]rollout.Subject, len(g))
+// decideRollout decides which revision each cluster should get, and returns one result for each member.
+func (g Group) decideRollout() []rolloutResult {
+	rolls, subjects := make([]rolloutResult, len(g)), make([]rollout.DeploymentInput, len(g))
 	for i := range g {
 		in := &g[i]
 		rolls[i].places = in.Stored.Deployment.PlacedOn
@@ -33,13 +33,13 @@ func (g Group) roll() []rolled {
 	}
 	situations := rollout.ReadGroup(subjects)
 	g.sign(situations)
-	clock := rollout.Clock{Now: g[0].Now, Stalled: g[0].Insight.Stalled}
+	clock := rollout.Clock{Now: g[0].Now, StalledFor: g[0].LeaderState.SinceProgress}
 	var delays []time.Duration
 	for i := range g {
-		delays = append(delays, g[i].addInsight(&situations[i], &clock)...)
+		delays = append(delays, g[i].addLeaderState(&situations[i], &clock)...)
 	}
 	if len(delays) > 0 { // the deadline ends when some cluster has had all of it
-		clock.Stalled = max(0, clock.Stalled-slices.Min(delays))
+		clock.StalledFor = max(0, clock.StalledFor-slices.Min(delays))
 	}
 	rolledBack := g.automaticRollback(situations)
 	for i, decided := range situations.Decide(clock) {
@@ -49,9 +49,9 @@ func (g Group) roll() []rolled {
 	return rolls
 }
 
-func (in *Input) subject(places []model.PlacedCluster) rollout.Subject {
-	s := rollout.Subject{
-		Deployment: &in.Stored.Deployment, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, Stored: in.Stored.Units,
+func (in *Input) subject(places []model.PlacedCluster) rollout.DeploymentInput {
+	s := rollout.DeploymentInput{
+		Deployment: &in.Stored.Deployment, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, StoredUnits: in.Stored.Units,
 		Site: in.Site, Defaults: in.Defaults, Cluster: in.Cluster, Now: in.Now,
 	}
 	if !in.Desired.Unplanned {
@@ -61,38 +61,39 @@ func (in *Input) subject(places []model.PlacedCluster) rollout.Subject {
 	return s
 }
 
-// addInsight adds to a situation and its clock what only the leader knows. It returns how long the changes to the
-// update have waited for their turns.
-func (in *Input) addInsight(s *rollout.Situation, clock *rollout.Clock) (delays []time.Duration) {
+// addLeaderState adds the leader's in-memory state, such as check results and elapsed times, to the rollout's input s
+// and clock. It returns how long the changes to the newest revision have waited in the call queue, one duration for
+// each cluster.
+func (in *Input) addLeaderState(s *rollout.Situation, clock *rollout.Clock) (delays []time.Duration) {
 	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, in.Stored.Deployment.PackageName), in.BacksUpFirst
-	s.Policy.Examines = in.AsksSites
-	in.Doubts.restrain(s, s.Key)
-	clock.Stalled = min(clock.Stalled, in.Insight.Stalled)
+	s.Policy.RunsPreCheck = in.WaitsForSites
+	in.VerificationLimits.restrain(s, s.Key)
+	clock.StalledFor = min(clock.StalledFor, in.LeaderState.SinceProgress)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		c.Restoring, c.Backup = in.Stored.Restoring[c.Name], in.BackupsBefore[c.Name]
 		if s.Policy.Revision == in.Stored.Deployment.Revision {
-			c.Turn.For, c.Turn.Begun = in.Insight.Preparing[c.Name]
+			c.Preparation.Elapsed, c.Preparation.Begun = in.LeaderState.TimePreparing[c.Name]
 		}
-		c.Turn.Update, c.Turn.Good = in.downloadOf(&in.Desired.Plan, c.Name), in.downloadOf(s.GoodPlan, c.Name)
-		if c.Serving != nil {
-			c.Exam = in.Insight.Exams[storage.RefOf(*c.Serving)]
+		c.Preparation.Update, c.Preparation.Good = in.downloadOf(&in.Desired.Plan, c.Name), in.downloadOf(s.GoodPlan, c.Name)
+		if c.ServingUnit != nil {
+			c.PreCheck = in.LeaderState.PreChecks[storage.RefOf(*c.ServingUnit)]
 		}
 		if c.Unit == nil {
 			continue
 		}
 		ref := storage.RefOf(*c.Unit)
-		c.For, c.Heard = in.Insight.InPhase[ref], in.Insight.Messages[ref]
+		c.TimeInPhase, c.LastMessage = in.LeaderState.TimeInPhase[ref], in.LeaderState.Messages[ref]
 		if c.Unit.Successor == "" {
-			c.Check = in.Insight.Checks[ref]
+			c.Check = in.LeaderState.Checks[ref]
 		}
 		clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
-		delay, isKnown := in.Insight.Delays[c.Name]
+		delay, isKnown := in.LeaderState.QueueDelays[c.Name]
 		if c.State != rollout.Running {
 			if !isKnown {
-				delay.SinceProgress = in.Insight.LongestDelay
+				delay.SinceProgress = in.LeaderState.MaxQueueDelay
 			}
-			c.For, c.Queued = max(0, c.For-delay.InPhase), delay.Queued
+			c.TimeInPhase, c.Queued = max(0, c.TimeInPhase-delay.InPhase), delay.Queued
 			if c.Has == rollout.HasUpdate && c.Link != rollout.Offline {
 				delays = append(delays, delay.SinceProgress)
 			}
@@ -101,24 +102,25 @@ func (in *Input) addInsight(s *rollout.Situation, clock *rollout.Clock) (delays 
 	return delays
 }
 
-// returnTo returns the document of a rollback, once the decision to roll back is recorded.
-func (r rolled) returnTo() *model.Deployment {
+// returnTo returns the deployment document to roll back to. It returns nil until the decision to roll back has been
+// recorded.
+func (r rolloutResult) returnTo() *model.Deployment {
 	if r.Status.Phase != model.RolloutRolledBack || !status.SameRollout(r.Previous, &r.Status) {
 		return nil
 	}
-	return r.Restored
+	return r.RollbackDocument
 }
 
-// assign returns the desired state in which earlier revisions govern the clusters that are due them, and
-// the places that those replace.
-func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) status.Desired {
-	good := &rollout.Earlier{Revision: r.Policy.Good, Plan: r.GoodPlan}
+// assign returns desired with Earlier filled in. Earlier gets an entry for each cluster that should run an earlier
+// revision instead of the newest, and for each cluster that such a cluster replaces.
+func (r rolloutResult) assign(desired status.Desired, places []model.PlacedCluster) status.Desired {
+	good := &rollout.EarlierRevision{Revision: r.Policy.Good, Plan: r.GoodPlan}
 	goodDiffers := r.GoodPlan != nil && (desired.Unplanned || r.Policy.Good != r.Policy.Revision)
-	desired.Earlier = map[string]*rollout.Earlier{}
+	desired.Earlier = map[string]*rollout.EarlierRevision{}
 	for i, step := range r.Steps {
 		switch name := r.Clusters[i].Name; {
-		case step.GoesBack != nil:
-			desired.Earlier[name] = step.GoesBack
+		case step.RevertsTo != nil:
+			desired.Earlier[name] = step.RevertsTo
 		case step.Due == rollout.DueGood && goodDiffers:
 			desired.Earlier[name] = good
 		}
@@ -131,8 +133,9 @@ func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) sta
 	return desired
 }
 
-// markChecks records in the sorted units how far their soak and check have come, and returns the calls of the check.
-func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (checks []CheckCall) {
+// markChecks updates InWave, FailsCheck and Unchecked in the unit records, which must be sorted. It returns the check
+// calls to make.
+func (r rolloutResult) markChecks(desired status.Desired, units []model.UnitStatus) (checks []CheckCall) {
 	for i, step := range r.Steps {
 		name := r.Clusters[i].Name
 		there, due := plan.UnitsIn(units, name), desired.PlanIn(name).UnitIn(name)
@@ -142,12 +145,12 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 			switch {
 			case isDue:
 				unit.InWave, unit.FailsCheck = step.InWave, step.FailsCheck
-			case step.Due == rollout.DueGood, step.GoesBack != nil, unit.Unchecked:
+			case step.Due == rollout.DueGood, step.RevertsTo != nil, unit.Unchecked:
 				unit.InWave, unit.FailsCheck = false, false
 			}
 			unit.Unchecked = step.Unchecked // a unit that makes room passes the mark on to its successor
 			check := r.Policy.Check
-			if isDue && step.Checks {
+			if isDue && step.CallsCheck {
 				if step.Unchecked {
 					check = r.Policy.GoodCheck
 				}
@@ -158,15 +161,17 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 	return checks
 }
 
-// renumber gives new numbers to sorted units that keep their content. A unit gets the good revision's if it would
-// otherwise count as rejected, as soon as another revision is good. A group's member gets the update's with the release
-// of its site, if it has its content from a revision that has not passed.
-func (r rolled) renumber(units []model.UnitStatus) {
+// renumber updates the revision number in the records of units that keep running the same thing. units must be sorted.
+//
+// A unit gets the good revision's number if it would otherwise count as rejected as soon as another revision is good. A
+// group member's unit that already got its content from a revision that has not passed gets the newest revision's
+// number, when the release reaches its site.
+func (r rolloutResult) renumber(units []model.UnitStatus) {
 	for i := range r.Clusters {
 		c, number := &r.Clusters[i], r.Policy.Good
 		if c.Has == rollout.HasUpdate && !c.Unchanged && r.Steps[i].Begins == rollout.Release {
 			number = r.Policy.Revision
-		} else if !c.Misnumbered {
+		} else if !c.HasRejectedNumber {
 			continue
 		}
 		there := plan.UnitsIn(units, c.Name)
@@ -179,7 +184,7 @@ func (r rolled) renumber(units []model.UnitStatus) {
 }
 
 // begins returns the clusters whose units begin to change, by the revision that they get.
-func (r rolled) begins() map[uint64][]string {
+func (r rolloutResult) begins() map[uint64][]string {
 	begins := map[uint64][]string{}
 	for i, step := range r.Steps {
 		number := r.Policy.Good
@@ -193,8 +198,8 @@ func (r rolled) begins() map[uint64][]string {
 	return begins
 }
 
-// holds returns the objection that keeps each cluster from what it needs most, if there is one.
-func (r rolled) holds() map[string]rollout.Hold {
+// holds returns why each cluster has to wait for its most urgent change. Clusters that do not wait have no entry.
+func (r rolloutResult) holds() map[string]rollout.Hold {
 	var holds map[string]rollout.Hold
 	for i, step := range r.Steps {
 		if hold := step.Hold(); hold.Cause != "" {
@@ -207,7 +212,8 @@ func (r rolled) holds() map[string]rollout.Hold {
 	return holds
 }
 
-// isRolledOut reports whether all units have what the plan wants, and the newest revision has passed with it.
+// isRolledOut reports whether all units run what the plan wants, and the newest revision has completed its rollout with
+// that plan.
 func (in Input) isRolledOut() bool {
 	d, newest, p := &in.Stored.Deployment, in.Stored.Revision, &in.Desired.Plan
 	status := d.RolloutStatus
@@ -222,13 +228,14 @@ func (in Input) isRolledOut() bool {
 	return isNewest && !slices.ContainsFunc(in.Units, unwanted)
 }
 
-// CheckCall is a check that is to be called in a unit.
+// CheckCall is a request to call a rollout's check method in one unit.
 type CheckCall struct {
 	Unit  model.UnitStatus
 	Check model.RolloutCheck
 }
 
-// openedShard reports whether a compiling data grid has opened a shard since its unit was stored.
+// openedShard reports whether a data grid that is compiling modules has opened another shard since its unit's record
+// was stored. That counts as progress of the rollout.
 func (in Input) openedShard(unit model.UnitStatus) bool {
 	stored, exists := storage.FindUnit(in.Stored.Units, storage.RefOf(unit))
 	return exists && unit.Modules.Shards > stored.Modules.Shards

@@ -25,8 +25,9 @@ func (p Pending) LegacyShardType(d *model.Deployment) string {
 	return ""
 }
 
-// ReopenAdoption returns the records, reset so that they match the units of the next plan. It
-// returns nil unless all are legacy units that run what p wants, so that no change is lost.
+// ReopenAdoption returns the records with their adoption reopened, so that they are matched again with the units of the
+// next plan. To lose no pending change, it returns nil unless all units come from the legacy package manager and
+// already run what p wants.
 func ReopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
 	units = slices.Clone(units)
 	for i := range units {
@@ -34,7 +35,7 @@ func ReopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
 		current := func(u model.DeploymentUnit) bool {
 			return u.TargetCluster == record.Cluster && u.ID == record.Content()
 		}
-		if plan.OwnID(record.ID) || record.Runs != "" || !slices.ContainsFunc(p.Units, current) {
+		if plan.IsOwnUnitID(record.ID) || record.Runs != "" || !slices.ContainsFunc(p.Units, current) {
 			return nil
 		}
 		record.Adoption = model.AdoptionOpen

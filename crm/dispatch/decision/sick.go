@@ -10,9 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Some facts belong to a deployment at a site, and outlive each unit there. So each record passes them on to its successor.
+// Some facts describe a deployment at a site, and must outlive each single unit there. So each unit record passes them
+// on to the record that replaces it.
 
-// markTroubles sets Trouble and StartedEmpty in sorted records. It returns the time until the clock changes either, or 0.
+// markTroubles sets two fields in the sorted unit records: Trouble, which says why the deployment does not work at a
+// site, and StartedEmpty. It returns the time until one of them would change without any event, or 0 for never.
 func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutStatus) (again time.Duration) {
 	hasStopped := rollout != nil && rollout.Phase == model.RolloutFailed
 	for i := range units {
@@ -45,14 +47,16 @@ func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutSt
 	return again
 }
 
-// awaitsProof reports whether a unit at a sick site has yet to pass a check. That it runs is no recovery.
+// awaitsProof reports whether a unit at a site that was sick before its change still has to pass a check. The site does
+// not count as recovered just because the unit is running.
 func (in *Input) awaitsProof(u *model.UnitStatus) bool {
 	ref := storage.RefOf(*u)
-	return u.Excuse != "" && in.Stored.Deployment.Check() != nil && !in.Insight.Checks[ref].Okay && !in.Insight.Exams[ref].Okay
+	return u.Excuse != "" && in.Stored.Deployment.Check() != nil && !in.LeaderState.Checks[ref].Okay && !in.LeaderState.PreChecks[ref].Okay
 }
 
-// timeToStart is negative if a unit is overdue, and 0 if it has no deadline of its own. No rollout waits for a site that
-// joins, nor for a data grid that restarts.
+// timeToStart returns how much time a starting unit has left before it counts as failing. The result is negative if the
+// unit is overdue, and 0 if it has no deadline of its own. Units need their own deadline because no rollout waits for a
+// newly joined site, or for a data grid that restarts.
 func (in *Input) timeToStart(u *model.UnitStatus, rolloutHasFailed bool) time.Duration {
 	d := &in.Stored.Deployment
 	hasDeadline := d.Everywhere() || d.Rollout != nil || plan.ServedOnVolume(*u) || rolloutHasFailed
@@ -61,10 +65,10 @@ func (in *Input) timeToStart(u *model.UnitStatus, rolloutHasFailed bool) time.Du
 		return 0
 	}
 	deadline := cmp.Or(d.Rollout, &model.Rollout{}).ProgressDeadline.Or(in.Defaults.Deadline)
-	return cmp.Or(deadline+in.Insight.Delays[u.Cluster].InPhase-in.Now.Sub(u.LastTransitionTime), -1)
+	return cmp.Or(deadline+in.LeaderState.QueueDelays[u.Cluster].InPhase-in.Now.Sub(u.LastTransitionTime), -1)
 }
 
-// formerTrouble returns what the stored records say against a unit that does not run yet.
+// formerTrouble returns the problem that the stored records show at the site of a unit that is not running yet, or "".
 func (in *Input) formerTrouble(u *model.UnitStatus) string {
 	if old, _ := storage.FindUnit(in.Stored.Units, storage.RefOf(*u)); plan.CouldServe(old) && u.Phase == model.UnitPending {
 		return "the cluster has lost its unit"
@@ -72,22 +76,23 @@ func (in *Input) formerTrouble(u *model.UnitStatus) string {
 	return plan.TroubleOf(plan.UnitsIn(in.Stored.Units, u.Cluster))
 }
 
-// markExcuses records the excuses and setbacks in sorted units, and returns the exams that are due.
-func (r rolled) markExcuses(units []model.UnitStatus) (exams []CheckCall) {
+// markExcuses copies the rollout's findings about each site into the sorted unit records: whether the site was already
+// sick (Excuse), and whether it returns to its previous revision (Setback). It returns the pre-checks that are due.
+func (r rolloutResult) markExcuses(units []model.UnitStatus) (exams []CheckCall) {
 	for i, step := range r.Steps {
 		c := &r.Clusters[i]
 		there := plan.UnitsIn(units, c.Name)
 		for j := range there {
 			u := &there[j]
-			u.Excuse, u.ChangedFrom, u.Setback = step.Excuse, step.ChangedFrom, step.Setback
-			if c.Serving == nil || u.ID != c.Serving.ID || step.Begins != 0 {
+			u.Excuse, u.ChangedFrom, u.Setback = step.PriorSickness, step.ChangedFrom, step.Setback
+			if c.ServingUnit == nil || u.ID != c.ServingUnit.ID || step.Begins != 0 {
 				continue
 			}
-			if c.Excuse != "" && !step.InWave {
-				hasFailed := c.Serving.FailsCheck || c.Check.Failures > 0 || max(c.Exam.Failures, c.Exam.Misses) >= model.CheckFailures
-				u.FailsCheck = hasFailed && c.ServingCheck != nil && !c.Exam.Okay
+			if c.PriorSickness != "" && !step.InWave {
+				hasFailed := c.ServingUnit.FailsCheck || c.Check.Failures > 0 || max(c.PreCheck.Failures, c.PreCheck.UnreachedCalls) >= model.CheckFailures
+				u.FailsCheck = hasFailed && c.ServingCheck != nil && !c.PreCheck.Okay
 			}
-			if step.Examines && c.MayBeExamined() {
+			if step.CallsPreCheck && c.CanRunPreCheck() {
 				exams = append(exams, CheckCall{*u, *c.ServingCheck})
 			}
 		}
@@ -95,7 +100,8 @@ func (r rolled) markExcuses(units []model.UnitStatus) (exams []CheckCall) {
 	return exams
 }
 
-// inheritVolumes gives the new records what their predecessors knew about the claim that they take over.
+// inheritVolumes copies the facts about a volume claim from old unit records to the new records that take over the
+// claim.
 func (in *Input) inheritVolumes(units []model.UnitStatus) {
 	for i := range units {
 		u := &units[i]
@@ -116,10 +122,11 @@ func inherit(u, old *model.UnitStatus) {
 	u.Losses = old.Losses
 }
 
-// firstTrial returns the writes that record how the first site has fared with an untried member.
+// firstTrial handles a member whose revision became good before any site ran it. It returns the writes that confirm the
+// revision once a site has passed with it, or that revoke its good status if the first site has failed.
 func (g Group) firstTrial() (writes []Write) {
 	for i := range g {
-		passed, doubted := g[i].History.FirstTrial(g[i].Units)
+		passed, doubted := g[i].History.EvaluateUntried(g[i].Units)
 		if passed != nil {
 			w := g.guards()
 			w[i].Revision = new(*passed)

@@ -11,37 +11,41 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// After a restore or an import, the clusters may run something newer than the documents. Converging would then
-// change all of them at once, past any policy. So such records are not trusted until a look has compared them
-// with their clusters (crm/dispatch/look.go), and a difference holds the deployment until a user decides.
+// After a restore or an import, the clusters may run something newer than the documents describe. Reconciling would
+// then change all clusters at once, and bypass any rollout policy. So such records are not trusted until a CallVerify
+// has compared them with their clusters (crm/dispatch/verifycall.go). A difference blocks all changes of the deployment
+// until a user decides.
 
-// WasRestored reports whether a restore has replaced the deployment's records since they were last marked.
-func (s Stored) WasRestored() bool { return s.Restore != s.Deployment.RestoreIndex }
+// WasRestored reports whether a restore has replaced the deployment's records, and they have not been marked for
+// verification yet.
+func (s Stored) WasRestored() bool { return s.LastRestoreIndex != s.Deployment.RestoreIndex }
 
 // verifier holds the inputs of one step of the verification. Its methods are pure.
 type verifier struct {
 	*Input
-	// plans are those of the update and, after a restore, of the stored revisions.
+	// plans holds the plan of the newest revision and, after a restore, the plans of the stored revisions.
 	plans []plan.Plan
-	// digest returns a digest of a unit's functions as they would be in a cluster, or "" if we can't look there.
+	// digest returns the digest that a unit's functions would have in a cluster, or "" if we have no access to the
+	// cluster's Kubernetes.
 	digest func(cluster string, unit *model.DeploymentUnit) string
 }
 
-// Verify advances the verification of the records, and sets the doubts. older are the plans of the stored revisions,
-// which only a restore needs.
+// Verify advances the verification of restored or discovered unit records, and sets in.VerificationLimits. older holds
+// the plans of the stored revisions, which are needed only after a restore.
 func (in *Input) Verify(older []plan.Plan, digest func(cluster string, unit *model.DeploymentUnit) string) {
 	in.Units = verifier{Input: in, plans: append([]plan.Plan{in.Desired.Plan}, older...), digest: digest}.advance()
-	in.Doubts = doubtsOf(in)
+	in.VerificationLimits = verificationLimitsOf(in)
 }
 
 // advance returns the records with their next Verification.
 func (v verifier) advance() []model.UnitStatus {
-	units, guarded := slices.Clone(v.Units), v.IsGuarded()
+	units, guarded := slices.Clone(v.Units), v.NeedsVerification()
 	anyFound := slices.ContainsFunc(units, func(u model.UnitStatus) bool { return !v.isRecorded(u) && u.WentBack == 0 })
 	for i := range units {
 		record := &units[i]
 		state := record.Verification.State
-		// Where one unit was found, a cluster that waits for its first deploy call may have one too.
+		// If an unrecorded unit was found in one cluster, a cluster that has not accepted a deploy call yet may have
+		// one too.
 		mayHideUnit := anyFound && record.CRMID == "" && state == ""
 		switch {
 		case record.Adoption != "":
@@ -50,7 +54,7 @@ func (v verifier) advance() []model.UnitStatus {
 			if guarded {
 				record.LastError, record.NextRetryAt = "", nil // they are about another call than the look
 			}
-		case state == model.Unseen && v.Capabilities(record.Cluster).Seen():
+		case state == model.Unseen && v.Capabilities(record.Cluster).HasKubernetesAccess():
 			record.Verification.State = model.Unverified
 		case state == model.Differs && !v.Desired.Unplanned:
 			v.adopt(record)
@@ -74,8 +78,10 @@ func (v verifier) hasPassed() bool {
 	return v.Stored.Revision != nil && v.Stored.Revision.GoodSince != nil
 }
 
-// IsGuarded reports whether the deployment has a policy or objects to protect. Without a plan, we can't tell.
-func (in *Input) IsGuarded() bool {
+// NeedsVerification reports whether the deployment has a rollout policy or objects to protect, so that its restored or
+// discovered records must be verified. A deployment without a plan is assumed to need verification, unless it is being
+// deleted.
+func (in *Input) NeedsVerification() bool {
 	d := in.Stored.Deployment
 	d.MarkReturn(0)
 	d.ChangeRollout(func(r *model.Rollout) { r.LoseObjects, r.Approved = "", "" })
@@ -83,8 +89,9 @@ func (in *Input) IsGuarded() bool {
 	return !in.Desired.Deleting && (d.Rollout != nil || hasObjects || in.Desired.Unplanned)
 }
 
-// recordedFunctions returns the digest of the functions that a record stands for, or "" if they are unknown. It is
-// stored, because the cluster may stay offline until no revision has them any more.
+// recordedFunctions returns the digest of the functions that a record says its unit runs, or "" if they are unknown.
+// The digest is stored in the record, because the cluster may stay offline until all revisions with those functions
+// have been deleted.
 func (v verifier) recordedFunctions(record model.UnitStatus) string {
 	for i := range v.plans {
 		if unit := v.plans[i].UnitIn(record.Cluster); unit != nil && unit.Content() == record.Content() && v.isRecorded(record) {
@@ -94,13 +101,16 @@ func (v verifier) recordedFunctions(record model.UnitStatus) string {
 	return ""
 }
 
-// adopt ends the difference of a unit that runs what the update asks for, or that a user has given up.
+// adopt moves a record from the state Differs to Found, so that it no longer blocks changes. It does so if the unit
+// runs what the newest revision asks for, or if a user has overridden the difference by resuming the rollout.
 func (v verifier) adopt(record *model.UnitStatus) {
 	p, seen := &v.Desired.Plan, record.Verification.Functions
 	runs := func(unit *model.DeploymentUnit) bool { return seen != "" && seen == v.digest(record.Cluster, unit) }
-	takesObjects := func(unit model.DeploymentUnit) bool { return record.Copies && plan.Copies(&unit) && runs(&unit) }
+	takesObjects := func(unit model.DeploymentUnit) bool {
+		return record.Copies && plan.ReplicatesObjects(&unit) && runs(&unit)
+	}
 	switch unit := p.UnitIn(record.Cluster); {
-	case unit != nil && record.Grid == plan.GridOf(*unit) && runs(unit):
+	case unit != nil && record.Grid == plan.GridDigestOf(*unit) && runs(unit):
 		*record = desiredStep{Desired: v.Desired, capabilities: v.Capabilities}.describe(*record, *unit)
 		d, newest := &v.Stored.Deployment, v.Stored.Revision
 		record.Generation, record.Revision, record.InWave = unit.Generation, d.Revision, !v.hasPassed() // no check has seen it
@@ -114,24 +124,26 @@ func (v verifier) adopt(record *model.UnitStatus) {
 	record.Verification = model.Verification{State: model.Found}
 }
 
-// doubts is what the verification of its records forbids a deployment.
-type doubts struct {
-	// unverified and differing list clusters, in order.
+// verificationLimits says what must not be done to a deployment because its unit records are unverified, or differ from
+// their clusters.
+type verificationLimits struct {
+	// unverified lists the clusters with unverified records, and differing lists the clusters that run something else
+	// than their records say. Both are sorted.
 	unverified, differing []string
-	// looking means that a first look is under way. It may yet find a difference.
-	looking bool
-	// keepsFound means that a failure must not be rolled back. The way back would delete found units, or lead to a
-	// revision that is older than they are.
+	// isVerifying means that the first CallVerify for some record is still under way. It may yet find a difference.
+	isVerifying bool
+	// keepsFound means that a failed rollout must not be rolled back. A rollback would delete units that were found
+	// running, or take them to an older revision than they run.
 	keepsFound bool
 }
 
-// doubtsOf sums up the verification of the records.
-func doubtsOf(in *Input) (d doubts) {
+// verificationLimitsOf sums up the verification of the records.
+func verificationLimitsOf(in *Input) (d verificationLimits) {
 	for _, record := range in.Units {
 		switch record.Verification.State {
 		case model.Unverified:
 			d.unverified = append(d.unverified, record.Cluster)
-			d.looking = d.looking || record.LastError == "" && in.Site(record.Cluster).Link != rollout.Offline
+			d.isVerifying = d.isVerifying || record.LastError == "" && in.Site(record.Cluster).Link != rollout.Offline
 		case model.Differs:
 			d.differing = append(d.differing, record.Cluster)
 		case model.Found:
@@ -143,24 +155,24 @@ func doubtsOf(in *Input) (d doubts) {
 	return d
 }
 
-// holdsAll reports whether no unit may be created, changed or deleted in any cluster.
-func (d doubts) holdsAll() bool { return d.looking || len(d.differing) > 0 }
+// blocksAll reports whether no unit may be created, changed or deleted in any cluster.
+func (d verificationLimits) blocksAll() bool { return d.isVerifying || len(d.differing) > 0 }
 
-// Holds is holdsAll for one cluster.
-func (d doubts) Holds(cluster string) bool {
+// BlocksChangesIn reports whether no unit may be created, changed or deleted in a cluster.
+func (d verificationLimits) BlocksChangesIn(cluster string) bool {
 	_, unverified := slices.BinarySearch(d.unverified, cluster)
-	return unverified || d.holdsAll()
+	return unverified || d.blocksAll()
 }
 
-// restrain tells the rollout of the deployment with a key what it must not do.
-func (d doubts) restrain(s *rollout.Situation, key string) {
+// restrain applies the limits to the rollout's input s. key is the deployment's key, which the message for users names.
+func (d verificationLimits) restrain(s *rollout.Situation, key string) {
 	for i := range s.Clusters {
-		s.Clusters[i].Unverified = d.Holds(s.Clusters[i].Name)
+		s.Clusters[i].Unverified = d.BlocksChangesIn(s.Clusters[i].Name)
 	}
-	// After an override, the way back is no better if the found units have been replaced.
+	// After a user's override, a rollback stays forbidden even when the units that were found have been replaced.
 	s.Policy.RollsBack = s.Policy.RollsBack && !d.keepsFound && !s.Update.Overrides
 	if len(d.differing) > 0 {
-		s.Policy.Differs = fmt.Sprintf("the documents do not match what runs in %s, as after a restore or an import, so nothing is changed; "+
+		s.Policy.MismatchMessage = fmt.Sprintf("the documents do not match what runs in %s, as after a restore or an import, so nothing is changed; "+
 			"apply the files that match, or roll these documents out, without an automatic rollback, with oprc-pm rollout resume %s", model.NameList(d.differing), shell.Quote(key))
 	}
 }

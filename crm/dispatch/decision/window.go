@@ -12,12 +12,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The rollout admits a change while its cluster's window is open, but the calls may come much later. So the change's
-// record is marked with OldRevision, and each call for it asks the window again. If that has closed while the old
-// version still serves, the change is revoked, and the cluster waits at the gates like any other.
+// A rollout admits a change while the cluster's window is open, but the calls may come much later. So the unit's record
+// is marked with OldRevision, and the window is checked again before each call. If the window has closed while the old
+// version still serves, the change is revoked, and the cluster waits for the rollout to admit it again.
 
-// markRevocable marks the sorted records that a decision has begun to change. before are those that it began with.
-func (r rolled) markRevocable(before, units []model.UnitStatus, now time.Time) {
+// markRevocable sets OldRevision in the records that a decision has begun to change, so that the change can be revoked
+// if the window closes. before holds the records from before the decision, and units holds the new ones. Both are
+// sorted.
+func (r rolloutResult) markRevocable(before, units []model.UnitStatus, now time.Time) {
 	for i, step := range r.Steps {
 		c := &r.Clusters[i]
 		if c.Window == nil {
@@ -66,7 +68,8 @@ func servingUntil(record model.UnitStatus, units []model.UnitStatus) string {
 	return ""
 }
 
-// revoke returns the record of a change that is revoked. It is pure.
+// revoke returns a unit's record with its pending change undone, because the window closed before the change began. It
+// is pure.
 func revoke(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 	old := record.OldRevision
 	if old == 0 || o.Content != record.Content() {
@@ -88,11 +91,12 @@ func revoke(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 		}
 		record.Phase = model.UnitRunning
 	}
-	return say(enter(record, phase, "", now), model.ReasonWindowClosed, "its window closed before the change had begun")
+	return withMessage(enter(record, phase, "", now), model.ReasonWindowClosed, "its window closed before the change had begun")
 }
 
-// RevokeTogether makes a closing window revoke the changes of all members at a site, or of none. Once the site has
-// accepted one, the others follow. Until all have reported, it leaves the results of those that were revoked pending.
+// RevokeTogether makes sure that a closing window revokes the changes of all members of a group at a site, or of none.
+// Once the site has accepted one member's change, the other changes go ahead. Until every member's call has a result,
+// the revocations stay pending and are not recorded.
 func RevokeTogether(members []Stored, pending []Pending) {
 	begun, revoked, silent := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for i := range members {
@@ -120,8 +124,8 @@ func RevokeTogether(members []Stored, pending []Pending) {
 	maps.DeleteFunc(revoked, func(cluster string, _ bool) bool { return silent[cluster] })
 }
 
-// interrupts reports whether a record has a revocable change that replaces a serving unit. A new member's first unit
-// does not, so it only follows the others.
+// interrupts reports whether a record has a revocable change that replaces a serving unit. The first unit of a new
+// member replaces nothing, so it is revoked or deployed according to what happens to the other members.
 func interrupts(record model.UnitStatus, units []model.UnitStatus) bool {
 	return record.OldRevision != 0 && servingUntil(record, units) != ""
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Write is one command: what it records about each member of a group, or about one deployment.
+// Write holds the content of one Raft command: what to record about each member of a group, or about a single
+// deployment.
 type Write []storage.RecordUnitStatus
 
 // Command returns the write as a command.
@@ -32,11 +33,11 @@ func (g Group) Writes(decisions []Decision) (writes []Write) {
 	amended := map[uint64]Write{}
 	whole := make(Write, len(g))
 	for i, d := range decisions {
-		for j, r := range d.Amended {
+		for j, r := range d.AmendedRevisions {
 			if amended[r.Revision] == nil {
 				amended[r.Revision] = g.guards()
 			}
-			amended[r.Revision][i].Revision = &d.Amended[j]
+			amended[r.Revision][i].Revision = &d.AmendedRevisions[j]
 		}
 		whole[i] = g[i].command(d)
 	}
@@ -46,7 +47,8 @@ func (g Group) Writes(decisions []Decision) (writes []Write) {
 	if !slices.ContainsFunc(whole, changesAnything) {
 		return writes
 	}
-	// A status says that a restore or an override has been seen, so it must not precede the records that follow from that.
+	// The status records that a restore or an override has been handled. So it must not be written before the unit
+	// records that result from that restore or override.
 	verifies := g.any(func(in Input) bool { return in.Stored.WasRestored() || in.Stored.Deployment.IsOverridden() })
 	return append(writes, whole.split(verifies)...)
 }
@@ -59,12 +61,12 @@ func changesAnything(c storage.RecordUnitStatus) bool {
 // may have more units than fit into one.
 const maxRecords = 500
 
-// split cuts a write into parts of at most maxRecords. The records of one cluster stay in one part, so no crash leaves
-// a site with a release for only some members. An interruption between two parts is as harmless as one before the
-// first: the next reconcile does the rest.
+// split cuts a write into parts of at most maxRecords unit records. The records of one cluster stay in one part, so no
+// crash leaves a site with a release for only some members of a group. An interruption between two parts is harmless:
+// the next reconcile writes the rest.
 //
-// The status of one deployment goes with its last records. A group's revisions may fill a log entry, so they and the
-// statuses go alone: first, unless statusLast is set.
+// The status of a single deployment goes into the last part. A group's revisions may fill a whole log entry, so they
+// and the statuses get a part of their own. That part comes first, unless statusLast is set.
 func (w Write) split(statusLast bool) []Write {
 	partOf, count := w.partsByCluster()
 	headIsAlone := len(w) > 1 && slices.ContainsFunc(w, func(c storage.RecordUnitStatus) bool { return c.Revision != nil })

@@ -5,19 +5,20 @@ import (
 	"slices"
 )
 
-// A key can be merged into another, which then stands for it: adding the key adds its owner. Only the worker that has
-// a key may merge it, and only the worker that has the owner may split it off again. So no two workers act on one key.
+// A key can be merged into another key, its owner. Adding the merged key then adds the owner instead. Only the worker
+// that is processing a key may merge it, and only the worker that is processing the owner may split it off again. So no
+// two workers act on one key.
 
-// Merge lets owner stand for key.
-func (q *Keys) Merge(key, owner string) {
+// Merge merges key into owner: from now on, adding key queues owner instead.
+func (q *WorkQueue) Merge(key, owner string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.owners[key] = owner
 	q.parts[owner] = slices.Sorted(slices.Values(append(slices.Clip(q.parts[owner]), key)))
 }
 
-// Split lets a merged key stand for itself again, and queues it.
-func (q *Keys) Split(key string) {
+// Split undoes the Merge of a key, and queues that key.
+func (q *WorkQueue) Split(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	owner := q.owners[key]
@@ -29,17 +30,17 @@ func (q *Keys) Split(key string) {
 	q.push(key, true)
 }
 
-// Owner returns the key that stands for a key, which may be that key itself.
-func (q *Keys) Owner(key string) string {
+// Owner returns the key that key was merged into, or key itself if it is not merged.
+func (q *WorkQueue) Owner(key string) string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.owner(key)
 }
 
-func (q *Keys) owner(key string) string { return cmp.Or(q.owners[key], key) }
+func (q *WorkQueue) owner(key string) string { return cmp.Or(q.owners[key], key) }
 
-// Parts returns the sorted keys that were merged into owner. The caller must not change them.
-func (q *Keys) Parts(owner string) []string {
+// MergedKeys returns the sorted keys that were merged into owner. The caller must not change them.
+func (q *WorkQueue) MergedKeys(owner string) []string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.parts[owner]

@@ -18,7 +18,7 @@ func TestAMergedKeyStandsForItsOwner(t *testing.T) {
 		wantNext(t, q, "shop")
 		q.AddAfter("stock", time.Minute)
 		q.Done("shop")
-		if got := q.Parts("shop"); q.Depth() != 0 || !slices.Equal(got, []string{"stock", "till"}) {
+		if got := q.MergedKeys("shop"); q.Depth() != 0 || !slices.Equal(got, []string{"stock", "till"}) {
 			t.Errorf("got %d keys in the queue and the parts %v, want none and both members", q.Depth(), got)
 		}
 		wantNext(t, q, "shop")

@@ -8,22 +8,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Answered says that a call has ended.
-type Answered struct {
-	// Record is the one that the call was made for.
+// CallEnded is the event that a call for the unit has ended, successfully or not.
+type CallEnded struct {
+	// Record is the unit record that the call was made for.
 	Record *model.UnitStatus
 	Result *decision.Result
 	// IsOutdated means that the desired state has changed during the call.
 	IsOutdated bool
-	// IsGridUnseen means that we cannot see when the unit's data grid stops.
-	IsGridUnseen bool
-	// VerdictAge is for how long the record has had its verdict on the unit's modules.
-	VerdictAge time.Duration
-	// Interval is as in Hinted.
-	Interval time.Duration
+	// CannotSeeGridStop means that we cannot see when the unit's data grid stops.
+	CannotSeeGridStop bool
+	// ModuleStatusAge is how long the recorded result of loading the unit's modules has been unchanged.
+	ModuleStatusAge time.Duration
+	// PollInterval is the time between polls of a running unit in this cluster if no watch is active.
+	PollInterval time.Duration
 }
 
-// outcome sorts the answers by what they mean for the next call.
+// outcome classifies the result of a call by what it means for the next call.
 type outcome uint8
 
 const (
@@ -35,14 +35,14 @@ const (
 	failed
 	accepted
 	deleted
-	looked
+	statusRead
 )
 
-func (a Answered) outcome() outcome {
+func (a CallEnded) outcome() outcome {
 	switch o, class := a.Result, crm.ClassOf(a.Result.Err); {
 	case o.Revoked:
 		return revoked
-	case crm.Refused(o.Err):
+	case crm.IsRejection(o.Err):
 		return refused
 	case class == crm.ClassFenced:
 		return fenced
@@ -57,34 +57,37 @@ func (a Answered) outcome() outcome {
 	case o.Call == decision.CallDelete:
 		return deleted
 	}
-	return looked
+	return statusRead
 }
 
-// next first counts the answer, and then takes the delay from the counts.
-func (a Answered) next(t *Timing, s State, m Moment) State {
+// next first updates the counters of failures and polls with the call's result, and then computes the delay until the
+// next call from those counters.
+func (a CallEnded) next(t *Timing, s State, m TimeAndJitter) State {
 	s.busy = false
 	a.count(t, &s, m.Now)
-	a.countIdleLook(&s, m.Now)
+	a.countIdlePoll(&s, m.Now)
 	a.followHandover(t, &s.handover, m.Now)
 	s.due = m.Now.Add(a.delay(t, &s, m))
 	return s
 }
 
 const (
-	// fencedMax limits the backoff of a call that was refused as coming from a former leader. The store says that this
-	// node is the leader, so an operator has to fix something, and will then expect progress soon.
+	// fencedMax limits the backoff of a call that the CRM refused as coming from a former leader. The store says that
+	// this node is the leader, so an operator has to fix something, and will then expect progress soon.
 	fencedMax = time.Minute
-	// eagerComparisons is the number of comparisons of a leaving unit after which their interval doubles.
+	// eagerComparisons is how many times a unit's objects are compared with those of its successors before the interval
+	// between comparisons doubles.
 	eagerComparisons = 10
 )
 
-// delay returns the time until the next call. The first case that holds decides.
-func (a Answered) delay(t *Timing, s *State, m Moment) time.Duration {
+// delay returns the time until the next call. The first matching case decides.
+func (a CallEnded) delay(t *Timing, s *State, m TimeAndJitter) time.Duration {
 	switch outcome := a.outcome(); {
 	case a.IsOutdated, outcome == revoked:
 		return 0
 	case outcome == refused && a.Result.Call == decision.CallChange:
-		// Only this call finds out whether the unit still serves.
+		// Retry a refused change at least as often as a poll, because only the change call finds out whether the unit
+		// still serves.
 		return m.jitter(min(t.RefusedRetryInterval, t.SettledPollInterval), 0.1)
 	case outcome == refused:
 		return m.jitter(t.RefusedRetryInterval, 0.1)
@@ -104,39 +107,39 @@ func (a Answered) delay(t *Timing, s *State, m Moment) time.Duration {
 		return max(0, s.deletion.uncertainUntil.Sub(m.Now))
 	case !a.hasSettled():
 		return t.pollDelay(s.polls, m)
-	case s.watch.rests:
+	case s.watch.replacesPolling:
 		return m.jitter(t.WatchedPollInterval, 0.2)
-	case s.watch.isHinted:
-		return min(a.settledDelay(t, s, m), t.hintDelay(s.watch, a.Interval, m.Now))
+	case s.watch.hasEvent:
+		return min(a.settledDelay(t, s, m), t.watchEventDelay(s.watch, a.PollInterval, m.Now))
 	}
 	return a.settledDelay(t, s, m)
 }
 
-// settledDelay returns the time until a unit is polled that runs or is down.
-func (a Answered) settledDelay(t *Timing, s *State, m Moment) time.Duration {
+// settledDelay returns the time until the next poll of a unit that is running or down.
+func (a CallEnded) settledDelay(t *Timing, s *State, m TimeAndJitter) time.Duration {
 	switch {
 	case a.Result.Phase == model.UnitDown:
-		return m.jitter(Doubled(t.PollMin, t.SettledPollInterval, s.polls), 0.2)
+		return m.jitter(ExponentialDelay(t.PollMin, t.SettledPollInterval, s.polls), 0.2)
 	case a.awaitsOldPods():
 		return m.jitter(t.PollMax/3, 0.1)
 	case s.handover.compares:
-		return m.jitter(Doubled(t.PollMax/2, t.SettledPollInterval, s.handover.comparisons/eagerComparisons), 0.1)
+		return m.jitter(ExponentialDelay(t.PollMax/2, t.SettledPollInterval, s.handover.comparisons/eagerComparisons), 0.1)
 	}
-	return m.jitter(a.Interval, 0.2)
+	return m.jitter(a.PollInterval, 0.2)
 }
 
 // hasSettled reports whether the call has seen the unit run, or seen that it is down.
-func (a Answered) hasSettled() bool {
+func (a CallEnded) hasSettled() bool {
 	return a.Result.Err == nil && (a.Result.Phase == model.UnitRunning || a.Result.Phase == model.UnitDown)
 }
 
 // awaitsOldPods reports whether a rollout waits for the old pods of a running unit to stop.
-func (a Answered) awaitsOldPods() bool {
+func (a CallEnded) awaitsOldPods() bool {
 	return a.Result.OldPods && (a.Record.OldPods || a.Record.Phase != model.UnitRunning)
 }
 
-// count updates the numbers of failures, polls and losses.
-func (a Answered) count(t *Timing, s *State, now time.Time) {
+// count updates the numbers of failed calls, of polls, and of times that the cluster has lost the unit.
+func (a CallEnded) count(t *Timing, s *State, now time.Time) {
 	switch a.outcome() {
 	case revoked, accepted:
 		s.failures, s.polls = 0, 0
@@ -144,8 +147,8 @@ func (a Answered) count(t *Timing, s *State, now time.Time) {
 		s.failures++
 	case failed:
 		s.failures++
-		if a.Result.Call == decision.CallDeploy && crm.MayArrive(a.Result.Err) {
-			s.deletion.uncertainUntil = now.Add(t.UncertainPeriod)
+		if a.Result.Call == decision.CallDeploy && crm.MayStillTakeEffect(a.Result.Err) {
+			s.deletion.uncertainUntil = now.Add(t.LateDeployPeriod)
 		}
 	case pending:
 		s.polls++
@@ -154,7 +157,7 @@ func (a Answered) count(t *Timing, s *State, now time.Time) {
 	case deleted:
 		s.failures = 0
 		a.confirm(t, &s.deletion, now)
-	case looked:
+	case statusRead:
 		s.failures, s.losses, s.polls = 0, 0, a.pollsBefore(t, s.polls)+1
 		if s.handover.compares && a.Result.Phase == model.UnitRunning && !a.awaitsOldPods() {
 			s.handover.comparisons++
@@ -162,58 +165,60 @@ func (a Answered) count(t *Timing, s *State, now time.Time) {
 	}
 }
 
-// pollsBefore returns how many of the earlier polls still slow the next one down.
-func (a Answered) pollsBefore(t *Timing, polls int) int {
+// pollsBefore returns how many of the earlier polls still count toward the backoff of the next poll.
+func (a CallEnded) pollsBefore(t *Timing, polls int) int {
 	switch o := a.Result; {
-	case o.Replaced, o.Modules.State == model.ModulesFailed && o.Modules != a.Record.Modules:
+	case o.GridPodReplaced, o.Modules.State == model.ModulesFailed && o.Modules != a.Record.Modules:
 		return 0
 	case a.Record.Phase == model.UnitRunning:
 		return 0 // a repair takes several calls, however long the unit has run
-	case o.Modules.State == model.ModulesCompiling && a.VerdictAge < t.ProgressDeadline:
+	case o.Modules.State == model.ModulesCompiling && a.ModuleStatusAge < t.ProgressDeadline:
 		return min(polls, eagerPolls-1) // minutes are normal here, and somebody waits for the end
 	}
 	return polls
 }
 
 // confirm counts a deletion that the cluster has confirmed.
-func (a Answered) confirm(t *Timing, d *deletion, now time.Time) {
-	if a.IsGridUnseen && !d.lingers {
-		// A second data grid beside this one would confuse the gateways.
-		d.lingers, d.uncertainUntil = true, now.Add(max(t.GridEnd, d.uncertainUntil.Sub(now)))
+func (a CallEnded) confirm(t *Timing, d *deletion, now time.Time) {
+	if a.CannotSeeGridStop && !d.lingers {
+		// Wait until the data grid must have stopped, because a second data grid beside it would confuse the gateways.
+		d.lingers, d.uncertainUntil = true, now.Add(max(t.GridShutdownTime, d.uncertainUntil.Sub(now)))
 	}
 	if now.Before(d.uncertainUntil) {
 		d.confirmations++
 	}
 }
 
-// idleLooksToRest is 2 because the ClassRuntime is not watched: the CRM updates it after the pods.
-const idleLooksToRest = 2
+// idlePollsBeforeWatchOnly is how many polls in a row must find nothing to do before a watch replaces polling. One is
+// not enough, because the ClassRuntime resource is not watched, and the CRM updates it after the pods.
+const idlePollsBeforeWatchOnly = 2
 
-// countIdleLook lets a unit rest once a watch can take the place of its polls.
-func (a Answered) countIdleLook(s *State, now time.Time) {
+// countIdlePoll counts the polls that found nothing to do, and stops regular polling once the watch can replace it.
+func (a CallEnded) countIdlePoll(s *State, now time.Time) {
 	w := &s.watch
-	isIdle := a.Result.AtRest && w.isUnbroken && !w.isHinted && !s.handover.compares
+	isIdle := a.Result.Stable && w.isUnbroken && !w.hasEvent && !s.handover.compares
 	if isIdle {
-		w.idleLooks++
+		w.idlePolls++
 	} else {
-		w.idleLooks = 0
+		w.idlePolls = 0
 	}
-	w.rests = w.idleLooks >= idleLooksToRest
-	if w.isHinted && a.hasSettled() {
-		w.useLook(a.Interval, now)
+	w.replacesPolling = w.idlePolls >= idlePollsBeforeWatchOnly
+	if w.hasEvent && a.hasSettled() {
+		w.chargePoll(a.PollInterval, now)
 	}
 }
 
-// followHandover times the deletion of a leaving unit, once its successors have its objects.
-func (a Answered) followHandover(t *Timing, h *handover, now time.Time) {
+// followHandover schedules the deletion of a unit whose objects move to other clusters, once its successors there have
+// all the objects.
+func (a CallEnded) followHandover(t *Timing, h *handover, now time.Time) {
 	o := a.Result
 	if o.Err != nil && a.outcome() != pending {
 		h.isTimed = false // the chosen time has passed, and the successors may have lost objects since
 	}
-	if !o.Copied.IsZero() {
-		h.copiedAt = o.Copied
+	if !o.CopiedAt.IsZero() {
+		h.copiedAt = o.CopiedAt
 	}
-	if o.Carried && !h.copiedAt.IsZero() {
+	if o.ObjectsCopied && !h.copiedAt.IsZero() {
 		h.deleteAt, h.isTimed = t.endAfterCopy(h.copiedAt, now), true
 	}
 }

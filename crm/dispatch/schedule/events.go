@@ -8,22 +8,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Event is something that happens to a unit: a Need, an Answered, or one of the types in this file.
+// Event is something that happens to a unit and may change its schedule: a NeededCall, a CallEnded, or one of the types
+// in this file.
 type Event interface {
-	next(t *Timing, s State, m Moment) State
+	next(t *Timing, s State, m TimeAndJitter) State
 }
 
-// Next returns the state of a unit after an event. If it brings State.Due forward outside a reconcile, the caller must
-// queue the unit's deployment for that time.
-func (t *Timing) Next(s State, e Event, m Moment) State {
+// Next returns the state of a unit after an event. If an event outside a reconcile makes State.Due earlier, the caller
+// must queue the unit's deployment for the new time.
+func (t *Timing) Next(s State, e Event, m TimeAndJitter) State {
 	return e.next(t, s, m)
 }
 
-// Entered says that the unit's record has a phase. An empty phase means that the record is gone.
-type Entered struct{ Phase model.UnitPhase }
+// PhaseEntered is the event that the unit's record has entered Phase. An empty phase means that the record is gone.
+type PhaseEntered struct{ Phase model.UnitPhase }
 
-// next lets no unit wait out the delays of its previous phase, if it is to be deleted or is wanted again.
-func (e Entered) next(_ *Timing, s State, _ Moment) State {
+// next resets the unit's delays when it enters or leaves the phase Deleting, so that the backoff of the previous phase
+// does not delay the next call.
+func (e PhaseEntered) next(_ *Timing, s State, _ TimeAndJitter) State {
 	if e.Phase == s.phase {
 		return s
 	}
@@ -31,7 +33,7 @@ func (e Entered) next(_ *Timing, s State, _ Moment) State {
 		s.due, s.handover.deleteAt = s.handover.deleteAt, time.Time{}
 		s.failures, s.polls, s.losses, s.handover.comparisons = 0, 0, 0, 0
 		s.deletion = deletion{uncertainUntil: s.deletion.uncertainUntil}
-		s.watch.rests = false
+		s.watch.replacesPolling = false
 	}
 	if e.Phase != model.UnitDeleting {
 		s.handover.copiedAt, s.handover.isTimed = time.Time{}, false
@@ -40,15 +42,15 @@ func (e Entered) next(_ *Timing, s State, _ Moment) State {
 	return s
 }
 
-// Inherited says that an earlier leader run has written the unit's record.
-type Inherited struct {
-	// Before is the record as that run left it, and Record is today's.
+// RecordInherited is the event that this leader has first loaded a unit record that an earlier leader wrote.
+type RecordInherited struct {
+	// Before is the record as the earlier leader left it, and Record is the current record.
 	Before, Record *model.UnitStatus
 	// WallClock is the time that Record.NextRetryAt is compared with.
 	WallClock time.Time
 }
 
-func (e Inherited) next(t *Timing, s State, m Moment) State {
+func (e RecordInherited) next(t *Timing, s State, m TimeAndJitter) State {
 	record := e.Record
 	if record.NextRetryAt != nil {
 		// Wait no longer than our own backoff, whatever the previous leader's clock said.
@@ -63,134 +65,140 @@ func (e Inherited) next(t *Timing, s State, m Moment) State {
 		s.due = m.Now.Add(m.within(t.SettledPollInterval)) // a new leader must not poll all units at once
 	}
 	if !decision.IsSettled(*e.Before) {
-		// The last call of that run may have been a deploy that can still arrive. This includes a unit that was
-		// accepted, then marked for deletion, and then wanted again.
-		s.deletion.uncertainUntil = m.Now.Add(t.UncertainPeriod)
+		// The earlier leader's last call may have been a deploy call that can still reach the CRM. That is also
+		// possible for a unit that was accepted, then marked for deletion, and then wanted again.
+		s.deletion.uncertainUntil = m.Now.Add(t.LateDeployPeriod)
 	}
 	return s
 }
 
-// ChangeBegan says that the unit is to get other content. That does not wait for its next poll.
+// ChangeBegan is the event that the unit must be changed in place. The change call is due at once, and does not wait
+// for the next poll.
 type ChangeBegan struct{}
 
-func (ChangeBegan) next(_ *Timing, s State, _ Moment) State {
+func (ChangeBegan) next(_ *Timing, s State, _ TimeAndJitter) State {
 	s.due, s.failures = time.Time{}, 0
 	return s
 }
 
-// Lost says that the unit is missing from its cluster's records. It is deployed again without delay.
-type Lost struct{}
+// UnitLost says that the unit is missing from its cluster's records. It is deployed again without delay.
+type UnitLost struct{}
 
-func (Lost) next(_ *Timing, s State, _ Moment) State {
+func (UnitLost) next(_ *Timing, s State, _ TimeAndJitter) State {
 	s.due = time.Time{}
 	return s
 }
 
-// ClusterReturned says that the unit's cluster may be called again. A running unit keeps its time, because package
-// drift detects what has happened to it meanwhile.
+// ClusterReturned is the event that the unit's cluster may be called again. The next poll of a running unit is not
+// moved forward, because package drift detects what has happened to the unit meanwhile.
 type ClusterReturned struct{}
 
-func (ClusterReturned) next(_ *Timing, s State, _ Moment) State {
+func (ClusterReturned) next(_ *Timing, s State, _ TimeAndJitter) State {
 	if s.HasWork() {
 		s.due, s.failures = time.Time{}, 0
 	}
 	return s
 }
 
-// Queued says that a call was queued for its turn.
-type Queued struct {
-	// Compares is that of the Need. IsWatched means that a live watch reports each change of the unit from now on.
-	Compares, IsWatched bool
+// CallQueued is the event that a call for the unit was put into the call queue.
+type CallQueued struct {
+	// ComparesObjects means that the call compares the unit's objects with those of its successors. IsWatched means
+	// that an active watch reports each change of the unit from now on.
+	ComparesObjects, IsWatched bool
 }
 
-func (e Queued) next(_ *Timing, s State, _ Moment) State {
-	s.busy, s.handover.compares = true, e.Compares
-	s.watch.isUnbroken, s.watch.isHinted, s.watch.rests = e.IsWatched, false, false
+func (e CallQueued) next(_ *Timing, s State, _ TimeAndJitter) State {
+	s.busy, s.handover.compares = true, e.ComparesObjects
+	s.watch.isUnbroken, s.watch.hasEvent, s.watch.replacesPolling = e.IsWatched, false, false
 	return s
 }
 
-// Withdrawn says that the queued call was not made. The unit stays due.
-type Withdrawn struct{}
+// CallWithdrawn is the event that the queued call was not made. The unit's next call stays due.
+type CallWithdrawn struct{}
 
-func (Withdrawn) next(_ *Timing, s State, _ Moment) State {
+func (CallWithdrawn) next(_ *Timing, s State, _ TimeAndJitter) State {
 	s.busy = false
 	return s
 }
 
-// DeletionTimed says that the successors of a leaving unit have all its objects.
-type DeletionTimed struct {
-	// CopiedAt is when they were seen to receive some, or zero.
+// DeletionScheduled is the event that the unit's successors in other clusters have all its objects. It schedules the
+// deletion so that the data grid stops right after a periodic copy.
+type DeletionScheduled struct {
+	// CopiedAt is when the successors were seen to receive new objects, or zero if they were not.
 	CopiedAt time.Time
 }
 
-func (e DeletionTimed) next(t *Timing, s State, m Moment) State {
+func (e DeletionScheduled) next(t *Timing, s State, m TimeAndJitter) State {
 	s.busy, s.handover.isTimed, s.due = false, true, t.endAfterCopy(e.CopiedAt, m.Now)
 	return s
 }
 
-// DeletionMissed says that a timed deletion got its turn too late, and was not made. The objects are compared again.
+// DeletionMissed is the event that a scheduled delete call waited too long in the call queue, and was not made. The
+// objects are then compared again.
 type DeletionMissed struct{}
 
-func (DeletionMissed) next(_ *Timing, s State, _ Moment) State {
+func (DeletionMissed) next(_ *Timing, s State, _ TimeAndJitter) State {
 	s.busy, s.handover.isTimed = false, false
 	return s
 }
 
-// Hinted says that a watch has reported a change of the unit.
-type Hinted struct {
-	// Interval is the time between looks at a running unit in this cluster, if no watch is live.
-	Interval time.Duration
+// WatchEvent is the event that a Kubernetes watch has reported a change of the unit.
+type WatchEvent struct {
+	// PollInterval is the time between polls of a running unit in this cluster if no watch is active.
+	PollInterval time.Duration
 }
 
-// next has the unit looked at soon, unless it is polled or retried anyway.
-func (e Hinted) next(t *Timing, s State, m Moment) State {
-	if s.watch.isHinted {
+// next schedules an early poll of the unit, unless a call is in flight, or the unit is in transition or being retried
+// anyway.
+func (e WatchEvent) next(t *Timing, s State, m TimeAndJitter) State {
+	if s.watch.hasEvent {
 		return s
 	}
-	s.watch.isHinted, s.watch.idleLooks = true, 0
-	hasSettled := s.phase == model.UnitRunning || s.phase == model.UnitDown || s.watch.rests
+	s.watch.hasEvent, s.watch.idlePolls = true, 0
+	hasSettled := s.phase == model.UnitRunning || s.phase == model.UnitDown || s.watch.replacesPolling
 	if s.busy || s.failures > 0 || !hasSettled {
 		return s
 	}
-	s.watch.useLook(e.Interval, m.Now)
-	return lookBy(s, m.Now.Add(t.hintDelay(s.watch, e.Interval, m.Now)))
+	s.watch.chargePoll(e.PollInterval, m.Now)
+	return pollBy(s, m.Now.Add(t.watchEventDelay(s.watch, e.PollInterval, m.Now)))
 }
 
-// WatchChanged says that the watch of the unit's cluster has begun or ended. Hints may have been lost, so a resting
-// unit is polled again.
+// WatchChanged is the event that the watch of the unit's cluster has begun or ended. Watch events may have been lost,
+// so a unit that relied on the watch is polled again.
 type WatchChanged struct {
-	// Interval is as in Hinted.
-	Interval time.Duration
+	// PollInterval is the time between polls of a running unit in this cluster if no watch is active.
+	PollInterval time.Duration
 }
 
-func (e WatchChanged) next(_ *Timing, s State, m Moment) State {
+func (e WatchChanged) next(_ *Timing, s State, m TimeAndJitter) State {
 	s.watch.isUnbroken = false
-	if !s.watch.rests {
+	if !s.watch.replacesPolling {
 		return s
 	}
-	return lookBy(s, m.Now.Add(m.within(e.Interval)))
+	return pollBy(s, m.Now.Add(m.within(e.PollInterval)))
 }
 
-// lookBy brings the next look forward.
-func lookBy(s State, due time.Time) State {
-	s.watch.rests = false
+// pollBy resumes regular polling, and makes the next poll happen no later than due.
+func pollBy(s State, due time.Time) State {
+	s.watch.replacesPolling = false
 	if due.Before(s.due) {
 		s.due = due
 	}
 	return s
 }
 
-// hintBurst is how many hints are followed at once. Later ones get one look in each poll interval, so a crash loop
-// costs no more than polling.
-const hintBurst = 5
+// watchEventBurst is how many watch events in quick succession each trigger a poll at once. Further events cause only
+// one poll per poll interval, so a crash loop costs no more than regular polling.
+const watchEventBurst = 5
 
-// useLook counts a look after a hint.
-func (w *watch) useLook(interval time.Duration, now time.Time) {
-	ahead := min(max(w.usedUntil.Sub(now), 0), hintBurst*interval)
+// chargePoll counts a poll that a watch event has triggered against the rate limit; see watchEventBurst.
+func (w *watch) chargePoll(interval time.Duration, now time.Time) {
+	ahead := min(max(w.usedUntil.Sub(now), 0), watchEventBurst*interval)
 	w.usedUntil = now.Add(ahead + interval)
 }
 
-// hintDelay returns the time until the look that was counted last. One change causes several hints, so it is never 0.
-func (t *Timing) hintDelay(w watch, interval time.Duration, now time.Time) time.Duration {
-	return max(t.PollMin, w.usedUntil.Sub(now)-hintBurst*interval)
+// watchEventDelay returns how long the rate limit delays the poll that chargePoll counted last. The delay is never 0,
+// so that the several watch events of one change share one poll.
+func (t *Timing) watchEventDelay(w watch, interval time.Duration, now time.Time) time.Duration {
+	return max(t.PollMin, w.usedUntil.Sub(now)-watchEventBurst*interval)
 }

@@ -4,39 +4,41 @@ import "time"
 
 // Timing holds the intervals of a schedule. dispatch.Config describes each of them.
 type Timing struct {
-	PollMin, PollMax                                       time.Duration
-	SettledPollInterval, WatchedPollInterval               time.Duration
-	BackoffMin, BackoffMax, BackoffLong                    time.Duration
-	RefusedRetryInterval                                   time.Duration
-	UncertainPeriod, CopyPeriod, GridEnd, ProgressDeadline time.Duration
+	PollMin, PollMax                                                 time.Duration
+	SettledPollInterval, WatchedPollInterval                         time.Duration
+	BackoffMin, BackoffMax, BackoffLong                              time.Duration
+	RefusedRetryInterval                                             time.Duration
+	LateDeployPeriod, CopyPeriod, GridShutdownTime, ProgressDeadline time.Duration
 }
 
-// Moment is all that a decision knows beside the unit.
-type Moment struct {
+// TimeAndJitter holds the current time and a random number. The caller supplies both, so that this package stays pure.
+type TimeAndJitter struct {
 	// Now comes from a monotonic clock.
 	Now time.Time
-	// Chance is a random number from 0 to 1. It keeps units that failed together from being called together.
-	Chance float64
+	// Random is a random number from 0 to 1, which is used for jitter. It keeps units that failed together from being
+	// retried together.
+	Random float64
 }
 
-// jitter returns a duration within plus or minus share of d.
-func (m Moment) jitter(d time.Duration, share float64) time.Duration {
-	return d + time.Duration((2*m.Chance-1)*share*float64(d))
+// jitter returns a random duration that differs from d by at most the fraction share.
+func (m TimeAndJitter) jitter(d time.Duration, share float64) time.Duration {
+	return d + time.Duration((2*m.Random-1)*share*float64(d))
 }
 
-// within returns a duration from 0 to d.
-func (m Moment) within(d time.Duration) time.Duration {
-	return time.Duration(m.Chance * float64(d))
+// within returns a random duration from 0 to d.
+func (m TimeAndJitter) within(d time.Duration) time.Duration {
+	return time.Duration(m.Random * float64(d))
 }
 
-// patientAfter is how many failures in a row are retried with the short backoff.
-const patientAfter = 10
+// maxShortBackoffRetries is how many failures in a row are retried with the short backoff.
+const maxShortBackoffRetries = 10
 
-// RetryDelay returns the delay after some failures in a row. It doubles up to a limit.
-func (t *Timing) RetryDelay(failures int, m Moment) time.Duration {
-	delay := Doubled(t.BackoffMin, t.BackoffMax, failures-1)
-	if failures > patientAfter {
-		delay = Doubled(t.BackoffMax, t.BackoffLong, failures-patientAfter)
+// RetryDelay returns the delay before a retry, given the number of failures in a row. The delay doubles with each
+// failure, up to a limit.
+func (t *Timing) RetryDelay(failures int, m TimeAndJitter) time.Duration {
+	delay := ExponentialDelay(t.BackoffMin, t.BackoffMax, failures-1)
+	if failures > maxShortBackoffRetries {
+		delay = ExponentialDelay(t.BackoffMax, t.BackoffLong, failures-maxShortBackoffRetries)
 	}
 	return m.jitter(delay, 0.3)
 }
@@ -45,17 +47,17 @@ func (t *Timing) RetryDelay(failures int, m Moment) time.Duration {
 // is polled less often.
 const eagerPolls = 30
 
-// pollDelay returns the delay after some polls of a unit in transition.
-func (t *Timing) pollDelay(polls int, m Moment) time.Duration {
-	delay := Doubled(t.PollMin, t.PollMax, polls)
+// pollDelay returns the delay before the next poll of a unit in transition, given the number of polls so far.
+func (t *Timing) pollDelay(polls int, m TimeAndJitter) time.Duration {
+	delay := ExponentialDelay(t.PollMin, t.PollMax, polls)
 	if polls > eagerPolls {
-		delay = Doubled(t.PollMax, max(t.PollMax, t.SettledPollInterval), polls-eagerPolls)
+		delay = ExponentialDelay(t.PollMax, max(t.PollMax, t.SettledPollInterval), polls-eagerPolls)
 	}
 	return m.jitter(delay, 0.1)
 }
 
-// Doubled doubles low the given number of times, up to high.
-func Doubled(low, high time.Duration, times int) time.Duration {
+// ExponentialDelay doubles low the given number of times, up to high.
+func ExponentialDelay(low, high time.Duration, times int) time.Duration {
 	for range times {
 		if low >= high/2 {
 			return high

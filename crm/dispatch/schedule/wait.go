@@ -2,88 +2,99 @@ package schedule
 
 import "time"
 
-// A unit's call passes three stages, and this file decides the second.
+// A call for a unit passes three stages before it starts. This file implements the second.
 //
-//  1. The unit gets a record. It has none while a new deployment searches for its earlier units, while the plan fails,
-//     while a gate in crm/rollout/gates.go holds its cluster, or while an old unit there must end first.
-//  2. A reconcile stores the record, and then asks WaitsFor. A deployment that runs everywhere is reconciled about once
-//     a second, and less often while the leader is busy.
-//  3. The call waits for a free turn, and for room among the calls to its cluster. Both become free as other calls end.
+// First, the unit must get a record. It has none while a new deployment searches for its earlier units, while planning
+// fails, while a rule in crm/rollout/gates.go makes its cluster wait, or while an old unit there must be deleted first.
+//
+// Second, a reconcile stores the record, and then asks WaitsFor whether the call is due. A deployment that runs at all
+// sites is reconciled about once a second, and less often while the leader is busy.
+//
+// Third, the call waits in queue.CallLimiter for a free slot, and for room under its cluster's concurrency limit. Both
+// become free as other calls end.
 
-// Need is what a reconcile knows about the next call for a unit.
-type Need struct {
-	// Call is the result of decision.NextCall.
+// NeededCall describes the next call that a unit needs, and what may block that call, as a reconcile sees it.
+type NeededCall struct {
+	// Call is the name of the call, as decision.NextCall returns it, or "" if no call is needed.
 	Call string
-	// IsKnown means that the unit's cluster is registered, and MayCall that its circuit breaker admits calls.
-	IsKnown, MayCall bool
-	// IsHeld means that the call would change something while the deployment's units are not verified.
-	IsHeld bool
-	// HasResult means that the result of the previous call is not recorded yet.
-	HasResult bool
+	// ClusterExists means that the unit's cluster is registered, and MayCall that its circuit breaker admits calls.
+	ClusterExists, MayCall bool
+	// AwaitsVerification means that the call would change something while the deployment's units are not verified.
+	AwaitsVerification bool
+	// HasUnrecordedResult means that the result of the previous call is not recorded yet.
+	HasUnrecordedResult bool
 	// LacksSuccessors means that the call would delete a unit whose objects no other unit can take now.
 	LacksSuccessors bool
-	// Compares means that the call compares the unit's objects with those of its successors.
-	Compares bool
-	// HasChanged means that a resting unit is to be something else than its last look expected.
-	HasChanged bool
+	// ComparesObjects means that the call compares the unit's objects with those of its successors.
+	ComparesObjects bool
+	// DesiredStateChanged means that the desired state has changed since the last poll of a unit that relies on a
+	// watch.
+	DesiredStateChanged bool
 }
 
-// Wait is the reason why a unit is not called now. Each constant says what ends the wait.
-type Wait uint8
+// WaitReason is the reason why a unit is not called now. Each constant says what ends the wait.
+type WaitReason uint8
 
 // The reasons, in the order in which WaitsFor tries them.
 const (
-	// Nothing means that the call is queued for its turn.
-	Nothing Wait = iota
-	// Work: the record needs no call. A change of the deployment or a report of package drift ends this.
-	Work
-	// Registration: the cluster is unknown. Its registration queues the deployment.
-	Registration
-	// Verification: a found or restored record is doubtful. A look, a matching plan or a resume ends this.
-	Verification
-	// PreviousCall: another call is queued or in flight. Its end queues the deployment.
-	PreviousCall
-	// Record: the previous result is not stored. The reconcile that stores it asks again.
-	Record
-	// Cluster: the circuit breaker is open. The cluster's return queues the deployment.
-	Cluster
-	// Successors: the units that take over the objects are down. Their next result queues the deployment.
-	Successors
-	// Delay: the unit backs off, is polled, or rests. The deployment is queued at State.Due.
-	Delay
+	// NoWait means that the call is due, and can be put into the call queue now.
+	NoWait WaitReason = iota
+	// NoCallNeeded means that the record needs no call. A change of the deployment, or a report from package drift,
+	// ends this wait.
+	NoCallNeeded
+	// WaitForRegistration means that the cluster is not registered. Registering it queues the deployment.
+	WaitForRegistration
+	// WaitForVerification means that a restored or discovered record may not match its cluster. The wait ends when a
+	// verify call confirms the record, when a plan matches what the cluster runs, or when a user resumes the rollout.
+	WaitForVerification
+	// WaitForPreviousCall means that another call for the unit is queued or in flight. The end of that call queues the
+	// deployment.
+	WaitForPreviousCall
+	// WaitForRecord means that the result of the previous call is not stored yet. The reconcile that stores the result
+	// checks the unit again.
+	WaitForRecord
+	// WaitForCluster means that the cluster's circuit breaker is open. The deployment is queued when the cluster may be
+	// called again.
+	WaitForCluster
+	// WaitForSuccessors means that the units that take over this unit's objects are down. The next result of a call for
+	// them queues the deployment.
+	WaitForSuccessors
+	// WaitForDueTime means that the next retry or poll is not due yet. The deployment is queued at State.Due.
+	WaitForDueTime
 )
 
-// WaitsFor returns why a unit is not called now. The reconcile must have passed the same need to Timing.Next.
-func (s *State) WaitsFor(n Need, now time.Time) Wait {
+// WaitsFor returns why a unit is not called now. The reconcile must already have passed n to Timing.Next.
+func (s *State) WaitsFor(n NeededCall, now time.Time) WaitReason {
 	switch {
 	case n.Call == "":
-		return Work
-	case !n.IsKnown:
-		return Registration
-	case n.IsHeld:
-		return Verification
+		return NoCallNeeded
+	case !n.ClusterExists:
+		return WaitForRegistration
+	case n.AwaitsVerification:
+		return WaitForVerification
 	case s.busy:
-		return PreviousCall
-	case n.HasResult:
-		return Record
+		return WaitForPreviousCall
+	case n.HasUnrecordedResult:
+		return WaitForRecord
 	case !n.MayCall:
-		return Cluster
+		return WaitForCluster
 	case n.LacksSuccessors:
-		return Successors
+		return WaitForSuccessors
 	case now.Before(s.due):
-		return Delay
+		return WaitForDueTime
 	}
-	return Nothing
+	return NoWait
 }
 
-// next ends a delay that does not fit the needed call.
-func (n Need) next(_ *Timing, s State, m Moment) State {
+// next makes the call due at once if the desired state has changed, or if the unit's objects must now be compared with
+// its successors. It cancels a scheduled deletion while the cluster cannot be called.
+func (n NeededCall) next(_ *Timing, s State, m TimeAndJitter) State {
 	switch s.WaitsFor(n, m.Now) {
-	case Cluster:
+	case WaitForCluster:
 		s.handover.isTimed = false // the chosen time passes, and the successors may lose objects meanwhile
-	case Delay:
-		beginsToLeave := n.Compares && !s.handover.compares
-		if n.HasChanged || beginsToLeave {
+	case WaitForDueTime:
+		beginsToLeave := n.ComparesObjects && !s.handover.compares
+		if n.DesiredStateChanged || beginsToLeave {
 			s.due = m.Now
 		}
 	}

@@ -13,20 +13,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// credentialSocket is the credential of callers on the node's own socket.
+// credentialSocket is the name of the credential of callers who use the node's admin socket.
 const credentialSocket = "socket"
 
-// isChange reports whether a request may change something. kubectl exec does that with a GET that switches the protocol.
+// isChange reports whether a request may change something. That includes a GET to Kubernetes with an Upgrade header,
+// which is what kubectl exec sends.
 func isChange(rq web.Request, r *web.ServedRoute) bool {
 	return r.Verb == access.Write || r.Resource == access.Kubernetes && len(rq.Ctx.Request.Header.Peek(fasthttp.HeaderUpgrade)) > 0
 }
 
-// Intend records a change before it is made, if the settings forbid unrecorded changes.
-func Intend(rq web.Request, r *web.ServedRoute) error {
-	if rq.Node.Audit == nil || !isChange(rq, r) || !rq.Node.Audit.Intends() {
+// AuditIntent writes an audit record before a change is made, if the settings forbid unrecorded changes. If it cannot
+// write the record, it returns an error, and the change must not be made.
+func AuditIntent(rq web.Request, r *web.ServedRoute) error {
+	if rq.Node.Audit == nil || !isChange(rq, r) || !rq.Node.Audit.RequiresIntent() {
 		return nil
 	}
-	if !rq.Node.Audit.Refuses() && rq.Node.Audit.Note(rq.Record(r, audit.Intent)) {
+	if !rq.Node.Audit.RefusesChanges() && rq.Node.Audit.Append(rq.AuditRecord(r, audit.Intent)) {
 		return nil
 	}
 	return model.Errorf(model.CodeUnavailable, "this node cannot write its audit log, so it refuses changes (audit.on_full is refuse); nothing was changed, and reads still work")
@@ -35,7 +37,7 @@ func Intend(rq web.Request, r *web.ServedRoute) error {
 // Audit records a finished request, if requests of its kind are audited.
 func Audit(rq web.Request, r *web.ServedRoute) {
 	var event audit.Event
-	_, credential := web.Sender(rq.Ctx)
+	_, credential := web.PrincipalAndCredential(rq.Ctx)
 	hasReachedSite := r.Resource == access.Kubernetes && rq.Ctx.Hijacked() // the status is then only the site's word
 	switch status := rq.Ctx.Response.StatusCode(); {
 	case !hasReachedSite && (status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden):
@@ -48,32 +50,31 @@ func Audit(rq web.Request, r *web.ServedRoute) {
 		event = audit.Change
 	case credential == credentialSocket:
 		event = audit.Socket
-	case r.Resource == access.Kubernetes, rq.Node.Audit.Reads() && !r.Has(web.HealthCheck) && r.Path != "":
+	case r.Resource == access.Kubernetes, rq.Node.Audit.RecordsReads() && !r.Has(web.HealthCheck) && r.Path != "":
 		event = audit.Read
 	default:
 		return
 	}
-	record := rq.Record(r, event)
+	record := rq.AuditRecord(r, event)
 	record.Status = rq.Ctx.Response.StatusCode()
-	if count, counted := rq.Ctx.UserValue(web.AuditedObjects{}).(int); counted {
+	if count, counted := rq.Ctx.UserValue(web.AuditObjectCountKey{}).(int); counted {
 		record.Objects = &count
 	}
 	if r.Verb == access.Write {
-		// For a read, the index shows how recent the response is.
+		// Only a write gets a log index in its record. For a read, the header just shows how recent the response is.
 		record.Index, _ = strconv.ParseUint(string(rq.Ctx.Response.Header.PeekBytes(web.HeaderIndex)), 10, 64)
 	}
-	stored, _ := rq.Ctx.UserValue(web.AuditedDocuments{}).([]string)
+	stored, _ := rq.Ctx.UserValue(web.AuditDocumentsKey{}).([]string)
 	if len(stored) < 2 {
-		rq.Node.Audit.Note(record)
+		rq.Node.Audit.Append(record)
 		return
 	}
 	for record.Documents = range slices.Chunk(stored, audit.MaxDocuments) {
-		rq.Node.Audit.Note(record)
+		rq.Node.Audit.Append(record)
 	}
 }
 
-// ListAuditHashes returns the hashes that the control plane stores of the nodes' audit
-// records.
+// ListAuditHashes returns the hashes of the nodes' audit records, which are kept in the replicated state.
 func ListAuditHashes(rq web.Request) error {
 	hashes := []storage.AuditHash{}
 	err := rq.Read(func(r storage.Reader) error {

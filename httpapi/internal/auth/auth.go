@@ -13,12 +13,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Every request passes through permit, whatever its route: permit authenticates the caller and
-// checks that the operation is allowed at all. A read is checked again in the view that it is
-// answered from (see web/recheck.go), so that a revoked right is gone on every node.
+// Every request passes through Permit, whatever its route. Permit authenticates the caller, and checks that the caller
+// may perform the operation at all. For a read, the caller's rights are checked again in the view of the store that the
+// response is read from (see web/recheck.go), so that a revocation takes effect on every node.
 
-// errPlain is returned for credentials that were sent unencrypted.
-var errPlain = errors.New("the credentials came over plain HTTP, where others can read them: replace them (oprc-pm token rotate), and use HTTPS")
+// errUnencryptedCredentials is returned for credentials that were sent unencrypted.
+var errUnencryptedCredentials = errors.New("the credentials came over plain HTTP, where others can read them: replace them (oprc-pm token rotate), and use HTTPS")
 
 // errNoAdmin is returned by a node that requires tokens before any exist. (The message suggests a
 // restore first: once an admin exists, a backup's tokens are not restored.)
@@ -33,7 +33,7 @@ type refusal struct {
 }
 
 // Permit authenticates the caller, and refuses the request if the caller may not make it.
-func (room *Room) Permit(rq web.Request, r *web.ServedRoute) error {
+func (room *Handlers) Permit(rq web.Request, r *web.ServedRoute) error {
 	if owner := ownerOf(rq.Ctx.Conn()); owner != nil {
 		rq.Ctx.SetUserValue(web.CallerKey{}, owner)
 		web.AdmitAsLocal(rq)
@@ -53,40 +53,40 @@ func (room *Room) Permit(rq web.Request, r *web.ServedRoute) error {
 	return err
 }
 
-// permit is Permit for a request whose mode is decided.
-func (room *Room) permit(rq web.Request, r *web.ServedRoute) error {
+// permit does the work of Permit, once it is decided which auth mode applies to the request.
+func (room *Handlers) permit(rq web.Request, r *web.ServedRoute) error {
 	mode := web.AuthMode(rq)
-	guarded := r.Resource == access.Access || r.Resource == access.Insides
+	guarded := r.Resource == access.Access || r.Resource == access.Diagnostics
 	switch {
 	case r.Resource == access.Public, mode == config.AuthOff && !guarded:
 		return nil
 	case mode == config.AuthOff:
 		what := "access rights can be read and changed"
-		if r.Resource == access.Insides {
+		if r.Resource == access.Diagnostics {
 			what = "a node's internals can be read"
 		}
 		return model.Errorf(model.CodeForbidden, "while auth.mode is %s, %s only through the socket of a node: "+
 			"on its machine, add --data-dir DIR (or --server unix://DIR/admin.sock), where DIR is the node's cluster.data_dir", describeOff(rq), what)
 	}
-	refused, err := room.judge(rq, r)
+	refused, err := room.authorize(rq, r)
 	if refused == nil || err != nil {
 		return err
 	}
 	rq.Node.Counters.Refusals[refused.why].Inc()
 	if mode == config.AuthObserve && !guarded {
-		room.observed.tell(rq.Node.Logger, rq, r, refused)
+		room.observed.logOnce(rq.Node.Logger, rq, r, refused)
 		return nil
 	}
-	if web.Status(model.CodeOf(refused.err)) == fasthttp.StatusUnauthorized {
-		rq.Challenge(refused.why != web.WhyNobody)
-		if rq.Node.Guard.HasNoAdmin(rq.Node.Base) {
+	if web.HTTPStatus(model.CodeOf(refused.err)) == fasthttp.StatusUnauthorized {
+		rq.SetAuthChallenge(refused.why != web.RefusalNoCredentials)
+		if rq.Node.Authenticator.HasNoAdmin(rq.Node.Base) {
 			return errNoAdmin
 		}
 	}
 	return refused.err
 }
 
-// describeOff names the setting that puts a request under off, for messages.
+// describeOff returns, for error messages, the value of auth.mode that has turned authentication off for this request.
 func describeOff(rq web.Request) string {
 	if rq.Node.Config.Auth == config.AuthAuto {
 		return "auto and the caller is on loopback"
@@ -94,29 +94,29 @@ func describeOff(rq web.Request) string {
 	return "off"
 }
 
-// judge returns the reason to refuse a request, or nil. An error means that it cannot decide right
-// now.
-func (room *Room) judge(rq web.Request, r *web.ServedRoute) (*refusal, error) {
-	caller, err := room.recognize(rq, r)
+// authorize authenticates the caller and checks the caller's rights. It returns the reason to refuse the request, or
+// nil. An error means that it cannot decide right now.
+func (room *Handlers) authorize(rq web.Request, r *web.ServedRoute) (*refusal, error) {
+	caller, err := room.authenticate(rq, r)
 	switch {
-	case identity.Refused(err):
-		return &refusal{web.WhyBad, web.Unauthenticated(err)}, nil
+	case identity.IsCredentialRejected(err):
+		return &refusal{web.RefusalBadCredentials, web.Unauthenticated(err)}, nil
 	case err != nil:
 		return nil, err
 	case caller == nil:
-		return &refusal{web.WhyNobody, model.Errorf(model.CodeUnauthenticated, "this needs a token: send it as Authorization: Bearer TOKEN (with oprc-pm: OPRC_TOKEN or --token-file)")}, nil
+		return &refusal{web.RefusalNoCredentials, model.Errorf(model.CodeUnauthenticated, "this needs a token: send it as Authorization: Bearer TOKEN (with oprc-pm: OPRC_TOKEN or --token-file)")}, nil
 	}
 	rq.Ctx.SetUserValue(web.CallerKey{}, caller)
 	if !isPrivate(rq.Node, rq.Ctx) {
-		return &refusal{web.WhyPlain, web.Unauthenticated(errPlain)}, nil
+		return &refusal{web.RefusalPlainHTTP, web.Unauthenticated(errUnencryptedCredentials)}, nil
 	}
 	if warning := caller.Warning(rq.Ctx.Time()); warning != "" {
 		rq.Ctx.Response.Header.Set(model.HeaderTokenWarning, web.HeaderSafe(warning))
 	}
-	return refusalOf(web.WhyNoRight, rq.May(caller, r)), nil
+	return refusalOf(web.RefusalNoPermission, rq.Authorize(caller, r)), nil
 }
 
-// refusalOf returns nil if there is no reason to refuse.
+// refusalOf wraps err in a refusal. It returns nil if err is nil.
 func refusalOf(why string, err error) *refusal {
 	if err == nil {
 		return nil
@@ -124,25 +124,26 @@ func refusalOf(why string, err error) *refusal {
 	return &refusal{why, err}
 }
 
-// recognize returns the owner of the request's credentials, or nil if there are none.
-func (room *Room) recognize(rq web.Request, r *web.ServedRoute) (*identity.Caller, error) {
-	if token, decides := rq.ShownToken(); decides {
+// authenticate returns the caller that the request's token, cookie or client certificate identifies, or nil if the
+// request has no credentials.
+func (room *Handlers) authenticate(rq web.Request, r *web.ServedRoute) (*identity.Caller, error) {
+	if token, decides := rq.PresentedToken(); decides {
 		if r.Resource == access.Kubernetes {
 			site, _ := rq.PathParam("name") // the route refuses a bad name
-			token = identity.AtSite(site, token)
+			token = identity.StripSitePrefix(site, token)
 		}
-		return room.bearer(rq, r, token)
+		return room.authenticateToken(rq, r, token)
 	}
-	if token := rq.ShownCookie(); token != nil {
+	if token := rq.PresentedCookie(); token != nil {
 		// Caches treat a response as private if the request had an Authorization header, but not if
 		// it had a cookie.
 		rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "private")
-		return room.bearer(rq, r, token)
+		return room.authenticateToken(rq, r, token)
 	}
 	if session := rq.Ctx.TLSConnectionState(); session != nil && len(session.PeerCertificates) > 0 {
-		ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+		ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 		defer ctx.Release()
-		return rq.Node.Guard.Certified(ctx, session.PeerCertificates[0])
+		return rq.Node.Authenticator.AuthenticateCertificate(ctx, session.PeerCertificates[0])
 	}
 	if len(rq.Ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)) > 0 {
 		return nil, errBasic
@@ -150,37 +151,38 @@ func (room *Room) recognize(rq web.Request, r *web.ServedRoute) (*identity.Calle
 	return nil, nil
 }
 
-// bearer returns the owner of a token.
-func (room *Room) bearer(rq web.Request, r *web.ServedRoute, token []byte) (*identity.Caller, error) {
-	known := rq.Node.Guard.Known(identity.HashOf(token))
-	if known != nil && r.Has(web.OneView) && web.AuthMode(rq) == config.AuthEnforce {
+// authenticateToken returns the caller that a token belongs to.
+func (room *Handlers) authenticateToken(rq web.Request, r *web.ServedRoute, token []byte) (*identity.Caller, error) {
+	known := rq.Node.Authenticator.CachedCaller(identity.HashOf(token))
+	if known != nil && r.Has(web.SingleRead) && web.AuthMode(rq) == config.AuthEnforce {
 		return known, nil // checked again in the view that the response is read from
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	if known != nil {
-		return rq.Node.Guard.Current(ctx, known)
+		return rq.Node.Authenticator.Recheck(ctx, known)
 	}
-	wrong, err := room.wrongOf(rq)
+	wrong, err := room.badCredentialsLimiter(rq)
 	if err != nil {
 		return nil, err
 	}
-	found, err := rq.Node.Guard.Find(ctx, string(token))
-	if identity.Refused(err) {
+	found, err := rq.Node.Authenticator.Authenticate(ctx, string(token))
+	if identity.IsCredentialRejected(err) {
 		wrong.Allow() // counts the failure
 	}
 	return found, err
 }
 
-// isPrivate reports whether the request was safe from eavesdropping within this platform. The hop
-// from the client to a trusted proxy is the proxy's responsibility.
+// isPrivate reports whether the request arrived over TLS, from loopback or from a trusted proxy, so that nobody could
+// eavesdrop. The hop from the client to a trusted proxy is the proxy's responsibility.
 func isPrivate(node *web.Node, ctx *fasthttp.RequestCtx) bool {
 	if ctx.IsTLS() {
 		return true
 	}
 	peer := web.PeerAddr(ctx)
-	return peer.IsLoopback() || web.IsTrusted(*node.Proxies.Load(), peer)
+	return peer.IsLoopback() || web.IsTrustedProxy(*node.TrustedProxies.Load(), peer)
 }
 
-// errBasic is returned if a request has no credentials but a Basic password that does not count.
+// errBasic is returned if a request's only credential is an Authorization header that is not accepted, such as a Basic
+// password in a request that a foreign web page may have sent.
 var errBasic = fmt.Errorf("%w, or a token as the Basic password of a request that no foreign web page sends", identity.ErrMalformed)

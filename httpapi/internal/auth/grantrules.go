@@ -17,31 +17,31 @@ import (
 // A project's token has roles only in that project, no matter who grants them. So an admin who
 // takes one over, for example by rotating its secret, gains no rights, now or later.
 
-// callerIn returns the caller with the rights found in a view.
+// callerIn returns the request's caller, with the rights that the caller has in the state that r reads.
 func callerIn(rq web.Request, r storage.Reader) (*identity.Caller, error) {
-	c, err := rq.Node.Guard.Renewed(r, web.CallerOf(rq.Ctx))
-	if identity.Refused(err) {
+	c, err := rq.Node.Authenticator.RecheckInView(r, web.CallerOf(rq.Ctx))
+	if identity.IsCredentialRejected(err) {
 		err = web.Unauthenticated(err)
 	}
 	return c, err
 }
 
-// governs reports whether a caller manages access rights in a project, or in all projects.
-func governs(c *identity.Caller, project string) bool {
+// managesAccess reports whether a caller manages access rights in a project, or in all projects.
+func managesAccess(c *identity.Caller, project string) bool {
 	return c.Rights.Has(access.Access, access.Write) || model.ValidProject(project) && c.Projects[project].Has(access.Access, access.Write)
 }
 
-// governed returns the project to use if the caller names none: all projects, or the only project
-// in which the caller is an admin.
-func governed(c *identity.Caller, project string) (string, error) {
+// projectOrDefault returns project if it is not empty. Otherwise it returns the only project in which the caller is an
+// admin, or all projects if the caller is an admin of all. An admin of several projects must name one.
+func projectOrDefault(c *identity.Caller, project string) (string, error) {
 	if project != "" {
 		return project, nil
 	}
-	if governs(c, model.AllProjects) {
+	if managesAccess(c, model.AllProjects) {
 		return model.AllProjects, nil
 	}
 	for name := range c.Projects {
-		if !governs(c, name) {
+		if !managesAccess(c, name) {
 			continue
 		}
 		if project != "" {
@@ -52,18 +52,18 @@ func governed(c *identity.Caller, project string) (string, error) {
 	return cmp.Or(project, model.AllProjects), nil
 }
 
-// mayGive refuses to grant a role with more rights than the caller has in that project.
-func mayGive(c *identity.Caller, role model.Role, project string) error {
-	if c.Rights.MayGrant(role) || model.ValidProject(project) && (c.Rights|c.Projects[project]).MayGrantIn(role) {
+// checkMayGrant refuses to grant a role with more rights than the caller has in that project.
+func checkMayGrant(c *identity.Caller, role model.Role, project string) error {
+	if c.Rights.MayGrant(role) || model.ValidProject(project) && (c.Rights|c.Projects[project]).MayGrantInProject(role) {
 		return nil
 	}
 	if len(c.Projects) > 0 {
-		return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s %s", c.Principal, role, whereHolds(project))
+		return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s %s", c.Principal, role, describeScope(project))
 	}
 	return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s, which has more rights than %s", c.Principal, role, cmp.Or(string(c.Role), "nothing"))
 }
 
-func whereHolds(project string) string {
+func describeScope(project string) string {
 	if project == model.AllProjects {
 		return "for all projects"
 	}
@@ -83,22 +83,22 @@ func staysInProject(r storage.Reader, g model.Grant) error {
 	return model.Errorf(model.CodeConflict, "%s belongs to one project, whose admins may take it over, so it cannot get a role elsewhere: create another token for that", g.Principal)
 }
 
-// mayTake refuses to change a token that the caller may not see, or that has more rights than the
-// caller. grants holds all grants.
-func mayTake(c *identity.Caller, t model.AccessToken, grants []model.Grant) error {
-	if !governs(c, model.AllProjects) && (t.Project == "" || !governs(c, t.Project)) {
+// checkMayChangeToken refuses to change a token that the caller may not see, or that has more rights than the caller.
+// grants must be the list of all stored grants.
+func checkMayChangeToken(c *identity.Caller, t model.AccessToken, grants []model.Grant) error {
+	if !managesAccess(c, model.AllProjects) && (t.Project == "" || !managesAccess(c, t.Project)) {
 		return model.Errorf(model.CodeNotFound, "token %q does not exist", t.ID)
 	}
 	for _, g := range grants {
 		if g.Group != "" || g.Principal != t.Principal() {
 			continue
 		}
-		if err := mayGive(c, g.Role, g.Project); err != nil {
+		if err := checkMayGrant(c, g.Role, g.Project); err != nil {
 			return err
 		}
 	}
-	if role := access.Holds(grants, t.Principal(), t.Groups...).Role; role != "" {
-		return mayGive(c, role, model.AllProjects)
+	if role := access.GlobalAccessOf(grants, t.Principal(), t.Groups...).Role; role != "" {
+		return checkMayGrant(c, role, model.AllProjects)
 	}
 	return nil
 }

@@ -14,23 +14,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Access rights are read and changed only here. A change is decided in a view of the newest state,
-// and committed on the condition that no rights have changed since. If they have, it is decided
-// again.
+// Access rights are read and changed only in this package. Each change is built from a view of the newest state, and
+// committed on the condition that no rights have changed since. If they have, the change is built again.
 
-// accessAttempts limits the attempts to change rights.
+// accessAttempts limits how often a change of access rights is tried when it conflicts with other changes.
 const accessAttempts = 8
 
-// changeAccess commits the command that decide builds from the current state. by is the caller.
+// changeAccess commits the command that decide builds from the current state, and starts again after a conflict. decide
+// gets the index of the last change of rights (seen), the caller (by), and the caller's rights.
 func changeAccess(rq web.Request, decide func(r storage.Reader, seen uint64, by web.Identity, rights access.Set) (storage.Command, error)) error {
 	return changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		return decide(r, seen, web.IdentityOf(rq.Ctx), by.Rights)
 	})
 }
 
-// changeAccessAs is like changeAccess, but passes the caller as found in the view, who may have
-// rights in only some projects. The view is not filtered: decide must hide what the caller may not
-// see.
+// changeAccessAs is like changeAccess, but passes decide the whole caller, who may have rights in only some projects.
+// The reader is not filtered by project, so decide must hide what the caller may not see.
 func changeAccessAs(rq web.Request, decide func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error)) error {
 	for attempt := 1; ; attempt++ {
 		var command storage.Command
@@ -73,7 +72,7 @@ func ListGrants(rq web.Request) error {
 		grants, err := storage.ListGrants(r)
 		list = list[:0]
 		for _, g := range grants {
-			if governs(caller, g.Project) {
+			if managesAccess(caller, g.Project) {
 				list = append(list, grantAnswer{g.ID(), g})
 			}
 		}
@@ -90,10 +89,10 @@ func CreateGrant(rq web.Request) error {
 		Role      model.Role `json:"role"`
 		Project   string     `json:"project"`
 	}
-	if err := rq.SmallBody(&wanted); err != nil {
+	if err := rq.DecodeOptionalBody(&wanted); err != nil {
 		return err
 	}
-	project, err := governed(web.CallerOf(rq.Ctx), wanted.Project)
+	project, err := projectOrDefault(web.CallerOf(rq.Ctx), wanted.Project)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,7 @@ func CreateGrant(rq web.Request) error {
 	}
 	var nobody string
 	err = changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
-		if err := mayGive(by, g.Role, g.Project); err != nil {
+		if err := checkMayGrant(by, g.Role, g.Project); err != nil {
 			return nil, err
 		}
 		if err := checkProject(r, g.Project); err != nil {
@@ -122,7 +121,7 @@ func CreateGrant(rq web.Request) error {
 			}
 			return storage.PutAccess{Seen: seen}, err
 		}
-		// Drop the fields of a grant that existed at the first attempt and has since been deleted.
+		// Reset g. An earlier attempt may have filled it from a stored grant that has since been deleted.
 		g = model.Grant{Principal: g.Principal, Group: g.Group, Role: g.Role, Project: g.Project, CreatedAt: time.Now().UTC(), CreatedBy: by.Principal}
 		record, err := storage.NewGrantRecord(g)
 		return storage.PutAccess{Records: []storage.AccessRecord{record}, Seen: seen}, err
@@ -141,7 +140,7 @@ func CreateGrant(rq web.Request) error {
 // which may be a secret that was pasted in place of an ID.
 func matchesNobody(node *web.Node, r storage.Reader, by *identity.Caller, g model.Grant) (string, error) {
 	// A project's admin must not learn which other tokens exist.
-	if id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal("")); isToken && governs(by, model.AllProjects) {
+	if id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal("")); isToken && managesAccess(by, model.AllProjects) {
 		if _, there, err := storage.ReadToken(r, id); err != nil || there {
 			return "", err
 		}
@@ -149,7 +148,7 @@ func matchesNobody(node *web.Node, r storage.Reader, by *identity.Caller, g mode
 	}
 	prefix, _, _ := strings.Cut(cmp.Or(g.Principal, g.Group), ":")
 	switch names := node.Issuers.Names(); {
-	case slices.Contains(names, prefix), g.Group == "" && config.OwnPrincipal(prefix):
+	case slices.Contains(names, prefix), g.Group == "" && config.IsBuiltinPrincipalPrefix(prefix):
 		return "", nil
 	case prefix == "group":
 		return "on the command line, a group is written group/ISSUER:GROUP", nil
@@ -175,11 +174,11 @@ func DeleteGrant(rq web.Request, id string) error {
 		if removed, err = model.ParseGrant(present); err != nil {
 			return nil, err
 		}
-		if !governs(by, removed.Project) {
+		if !managesAccess(by, removed.Project) {
 			return nil, missing
 		}
-		rq.IsAbout(web.GrantInWords(removed))
-		return storage.DeleteAccess{Keys: []string{storage.GrantRecord(id)}, Seen: seen}, ours(removed.ManagedBy)
+		rq.SetAuditName(web.FormatGrant(removed))
+		return storage.DeleteAccess{Keys: []string{storage.GrantRecord(id)}, Seen: seen}, refuseManagedByConfig(removed.ManagedBy)
 	})
 	if err != nil {
 		return err
@@ -187,8 +186,9 @@ func DeleteGrant(rq web.Request, id string) error {
 	return rq.AnswerValue(grantAnswer{id, removed})
 }
 
-// ours refuses a change that the leader would revert.
-func ours(manager model.ClusterManager) error {
+// refuseManagedByConfig refuses to change a grant or token that comes from auth.grants_file, because the leader would
+// revert the change.
+func refuseManagedByConfig(manager model.ClusterManager) error {
 	if manager == model.ManagedByConfig {
 		return model.Errorf(model.CodeConflict, "it comes from auth.grants_file of the nodes: change it there")
 	}

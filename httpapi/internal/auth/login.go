@@ -27,8 +27,8 @@ const LoginPath = "/api/v1/login"
 // MaxLogins limits the login tokens of one user. The oldest token is deleted first.
 const MaxLogins = 10
 
-// nobodySignsIn refuses a sign-in where credentials are ignored.
-func nobodySignsIn(rq web.Request) error {
+// signInDisabledError returns the error for a sign-in while authentication is off for the request.
+func signInDisabledError(rq web.Request) error {
 	return model.Errorf(model.CodeFailedPrecondition, "auth.mode is %s: you may do everything, so there is no sign-in", describeOff(rq))
 }
 
@@ -39,30 +39,30 @@ var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role y
 func refusesSignIn(rq web.Request) error {
 	switch {
 	case web.AuthMode(rq) == config.AuthOff:
-		return nobodySignsIn(rq)
+		return signInDisabledError(rq)
 	case !isPrivate(rq.Node, rq.Ctx):
 		return model.Errorf(model.CodeForbidden, "the new token would be sent unencrypted: use HTTPS")
 	}
 	return nil
 }
 
-// ListDoors lists where users can sign in. It is open to everyone.
-func ListDoors(rq web.Request) error {
-	doors := rq.Node.Issuers.Doors()
+// ListLoginProviders lists the issuers at which users can sign in. It requires no credentials.
+func ListLoginProviders(rq web.Request) error {
+	doors := rq.Node.Issuers.LoginOptions()
 	if err := refusesSignIn(rq); err != nil {
 		for i := range doors {
 			doors[i].Refusal = err.Error()
 		}
-	} else if len(doors) > 0 && rq.Node.Guard.HasNoAdmin(rq.Node.Base) {
+	} else if len(doors) > 0 && rq.Node.Authenticator.HasNoAdmin(rq.Node.Base) {
 		rq.Warn(errNoRoles.Error()) // only a warning: the first admin may be created while the user signs in
 	}
 	return rq.AnswerValue(doors)
 }
 
 // Login exchanges an issuer's token for a login token.
-func (room *Room) Login(rq web.Request) error {
+func (room *Handlers) Login(rq web.Request) error {
 	var shown issuers.Tokens
-	if err := rq.SmallBody(&shown); err != nil {
+	if err := rq.DecodeOptionalBody(&shown); err != nil {
 		return err
 	}
 	if shown.ID == "" {
@@ -77,27 +77,27 @@ func (room *Room) Login(rq web.Request) error {
 
 // signIn creates a login token for the user that an issuer identifies. From then on, that user is
 // the request's caller.
-func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer model.TokenInfo, err error) {
+func (room *Handlers) signIn(rq web.Request, shown issuers.Tokens) (answer model.TokenInfo, err error) {
 	if err := refusesSignIn(rq); err != nil {
 		return answer, err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
-	wrong, err := room.wrongOf(rq)
+	wrong, err := room.badCredentialsLimiter(rq)
 	if err != nil {
 		return answer, err
 	}
 	person, err := rq.Node.Issuers.SignIn(ctx, shown)
 	if err != nil {
-		if identity.Refused(err) {
+		if identity.IsCredentialRejected(err) {
 			wrong.Allow() // counts the failure
-			rq.Node.Counters.Refusals[web.WhyBad].Inc()
-			rq.Challenge(true)
+			rq.Node.Counters.Refusals[web.RefusalBadCredentials].Inc()
+			rq.SetAuthChallenge(true)
 			return answer, web.Unauthenticated(err)
 		}
 		return answer, err
 	}
-	caller, err := rq.Node.Guard.Person(ctx, person.Known)
+	caller, err := rq.Node.Authenticator.CallerForUser(ctx, person.ExternalUser)
 	if err != nil {
 		return answer, err
 	}
@@ -106,7 +106,7 @@ func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer model.Tok
 		if seen == 0 {
 			return nil, errNoRoles
 		}
-		t, token, err := identity.IssueLogin(person.Known, time.Now())
+		t, token, err := identity.IssueLogin(person.ExternalUser, time.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -116,8 +116,8 @@ func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer model.Tok
 			answer.Roles = append(answer.Roles, caller.Role)
 		}
 		answer.Projects = rolesIn(caller.Projects)
-		if person.NoGroups != "" && (len(answer.Roles)+len(answer.Projects) == 0 || groupsHaveRoles(r, person)) {
-			answer.Warning = person.NoGroups
+		if person.GroupsWarning != "" && (len(answer.Roles)+len(answer.Projects) == 0 || groupsHaveRoles(r, person)) {
+			answer.Warning = person.GroupsWarning
 		}
 		record, err := storage.NewTokenRecord(t)
 		return storage.PutAccess{Seen: seen, Records: []storage.AccessRecord{record}}, err
@@ -132,9 +132,9 @@ func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer model.Tok
 	return answer, nil
 }
 
-// groupsHaveRoles reports whether any group of the user's issuer may have a role. If none has,
-// missing groups do not matter.
-func groupsHaveRoles(r storage.Reader, person issuers.Person) bool {
+// groupsHaveRoles reports whether any group of the user's issuer may have been granted a role. If none has, it does not
+// matter that the user's groups are unknown.
+func groupsHaveRoles(r storage.Reader, person issuers.SignedInUser) bool {
 	issuer, _, _ := strings.Cut(person.Principal, ":")
 	grants, err := storage.ListGrants(r)
 	return err != nil || slices.ContainsFunc(grants, func(g model.Grant) bool { return strings.HasPrefix(g.Group, issuer+":") })
@@ -175,9 +175,9 @@ func dropLogins(rq web.Request, person, newest string) {
 
 // Logout deletes the request's token if it is a login token. It also succeeds if nobody is
 // signed in.
-func (room *Room) Logout(rq web.Request) error {
-	caller, err := room.recognize(rq, rq.Route)
-	if err != nil && !identity.Refused(err) {
+func (room *Handlers) Logout(rq web.Request) error {
+	caller, err := room.authenticate(rq, rq.Route)
+	if err != nil && !identity.IsCredentialRejected(err) {
 		return err
 	}
 	if caller != nil {

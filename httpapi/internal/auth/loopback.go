@@ -12,13 +12,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// whyNotLocal returns why auth.mode auto requires credentials of a request, or "" if a program on
-// this machine sent it. A connection from loopback is not enough: a proxy on this machine makes one
-// for any stranger, and a browser makes one for any page whose name resolves to loopback.
+// whyNotLocal returns why auth.mode auto requires credentials for a request, or "" if a program on this machine sent
+// it. A connection from loopback is not enough: a proxy on this machine connects from loopback for any remote client,
+// and a browser does so for any page whose host name resolves to loopback.
 func whyNotLocal(rq web.Request) string {
 	h := &rq.Ctx.Request.Header
 	switch {
-	case rq.Node.Config.PublicURL != "" || len(*rq.Node.Proxies.Load()) > 0:
+	case rq.Node.Config.PublicURL != "" || len(*rq.Node.TrustedProxies.Load()) > 0:
 		return "server.public_url or server.trusted_proxies is set, so any request may come through a proxy"
 	case !web.PeerAddr(rq.Ctx).IsLoopback():
 		return "this request comes from another address"
@@ -48,7 +48,8 @@ func isProxied(h *fasthttp.RequestHeader) bool {
 	return false
 }
 
-// namesLoopback reports whether a Host header is one that no foreign page can have.
+// namesLoopback reports whether a Host header is localhost or a loopback address. The requests of a foreign web page to
+// its own origin cannot have such a header.
 func namesLoopback(header []byte) bool {
 	if bytes.HasPrefix(header, []byte("127.0.0.1:")) {
 		return true // the usual case, without an allocation

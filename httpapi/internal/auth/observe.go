@@ -15,14 +15,14 @@ const maxObserved = 4096
 // observedRefusals logs what enforce mode would refuse, once per combination of caller, route and
 // reason. The metrics have the counts.
 type observedRefusals struct {
-	// mu guards told.
-	mu   sync.Mutex
-	told map[observation]bool
+	// mu guards logged.
+	mu     sync.Mutex
+	logged map[observation]bool
 }
 
 type observation struct{ who, route, why string }
 
-func (o *observedRefusals) tell(logger *slog.Logger, rq web.Request, r *web.ServedRoute, refused *refusal) {
+func (o *observedRefusals) logOnce(logger *slog.Logger, rq web.Request, r *web.ServedRoute, refused *refusal) {
 	from := rq.Ctx.RemoteAddr().String()
 	if host, _, err := net.SplitHostPort(from); err == nil {
 		from = host
@@ -30,12 +30,12 @@ func (o *observedRefusals) tell(logger *slog.Logger, rq web.Request, r *web.Serv
 	who := web.IdentityOf(rq.Ctx).Principal
 	seen := observation{cmp.Or(who, from), r.Name, refused.why}
 	o.mu.Lock()
-	told := o.told[seen] || len(o.told) >= maxObserved
+	told := o.logged[seen] || len(o.logged) >= maxObserved
 	if !told {
-		if o.told == nil {
-			o.told = map[observation]bool{}
+		if o.logged == nil {
+			o.logged = map[observation]bool{}
 		}
-		o.told[seen] = true
+		o.logged[seen] = true
 	}
 	o.mu.Unlock()
 	if told {

@@ -6,25 +6,25 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 )
 
-// OwnerListener listens on the node's own socket, where every caller is an admin.
-type OwnerListener struct{ net.Listener }
+// AdminSocketListener listens on the node's Unix socket admin.sock, where every caller is an admin.
+type AdminSocketListener struct{ net.Listener }
 
-// ownerConn is a connection to the node's own socket.
+// ownerConn is a connection to the node's admin socket.
 type ownerConn struct {
 	net.Conn
 	caller *identity.Caller
 }
 
 // Accept implements net.Listener.
-func (l OwnerListener) Accept() (net.Conn, error) {
+func (l AdminSocketListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &ownerConn{c, identity.Owner("local:" + peerUser(c))}, nil
+	return &ownerConn{c, identity.DataDirOwner("local:" + peerUser(c))}, nil
 }
 
-// ownerOf returns the caller at the other end of the node's socket, or nil for other connections.
+// ownerOf returns the caller at the other end of the node's admin socket, or nil for other connections.
 func ownerOf(c net.Conn) *identity.Caller {
 	if o, ok := c.(*ownerConn); ok {
 		return o.caller

@@ -57,7 +57,7 @@ func CreateProject(rq web.Request) error {
 		Name   string               `json:"name"`
 		Limits *model.ProjectLimits `json:"limits"`
 	}
-	if err := rq.SmallBody(&wanted); err != nil {
+	if err := rq.DecodeOptionalBody(&wanted); err != nil {
 		return err
 	}
 	return storeProject(rq, wanted.Name, wanted.Limits, time.Time{}, true)
@@ -66,20 +66,20 @@ func CreateProject(rq web.Request) error {
 // PutProject replaces a project's settings, or creates the project.
 func PutProject(rq web.Request, name string) error {
 	var wanted model.Project // has all fields of a list item, so that an item can be sent back
-	if err := rq.SmallBody(&wanted); err != nil {
+	if err := rq.DecodeOptionalBody(&wanted); err != nil {
 		return err
 	}
 	if len(rq.Ctx.PostBody()) == 0 {
 		return web.InvalidField("body", "a body is required, {} for a project without limits")
 	}
-	if err := web.RequireName("name", cmp.Or(wanted.Name, name), name); err != nil {
+	if err := web.RequireMatchingName("name", cmp.Or(wanted.Name, name), name); err != nil {
 		return err
 	}
 	return storeProject(rq, name, wanted.Limits, wanted.CreatedAt, false)
 }
 
-// storeProject stores a project. With isNew, the project must not exist yet. createdAt counts only for a new
-// project: an import sets it, so that the project finds its backups of objects.
+// storeProject stores a project. With isNew, the project must not exist yet. createdAt is used only if the project is
+// new. An import sets it, because backups of objects identify their project by its name and creation time.
 func storeProject(rq web.Request, name string, limits *model.ProjectLimits, createdAt time.Time, isNew bool) error {
 	if !model.ValidProject(name) {
 		return web.InvalidField("name", "name must be up to 63 lower-case letters, digits and dashes, a letter first, not %q", web.Printable([]byte(name)))

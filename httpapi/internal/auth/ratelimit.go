@@ -27,21 +27,24 @@ import (
 //   - Invalid credentials are rate-limited, because each attempt costs a read of the store
 //     or a signature check.
 
-// maxShares limits how many callers are tracked. All further callers use one common share.
+// maxShares limits how many callers have their own web.CallerUsage, which tracks a caller's rate limits and concurrent
+// requests. All further callers use one common web.CallerUsage.
 const maxShares = 16 << 10
 
-// shares holds the shares of all callers.
+// shares maps each caller to the web.CallerUsage that tracks the caller's rate limits and concurrent requests.
 type shares struct {
 	mu sync.RWMutex // guards the field "of"
-	of map[string]*web.Share
-	// rest is the common share for callers beyond maxShares.
-	rest *web.Share
+	of map[string]*web.CallerUsage
+	// rest tracks the combined usage of all callers beyond maxShares.
+	rest *web.CallerUsage
 }
 
-func newShares() *shares { return &shares{of: map[string]*web.Share{}, rest: web.NewShare()} }
+func newShares() *shares {
+	return &shares{of: map[string]*web.CallerUsage{}, rest: web.NewCallerUsage()}
+}
 
-// Find returns a caller's share.
-func (s *shares) Find(who string) *web.Share {
+// Find returns the record of a caller's usage, and creates it if necessary.
+func (s *shares) Find(who string) *web.CallerUsage {
 	s.mu.RLock()
 	found := s.of[who]
 	s.mu.RUnlock()
@@ -55,20 +58,20 @@ func (s *shares) Find(who string) *web.Share {
 	}
 	if len(s.of) >= maxShares {
 		now := time.Now()
-		maps.DeleteFunc(s.of, func(_ string, one *web.Share) bool { return one.IsIdle(now) })
+		maps.DeleteFunc(s.of, func(_ string, one *web.CallerUsage) bool { return one.IsIdle(now) })
 		if len(s.of) >= maxShares {
 			return s.rest
 		}
 	}
-	found = web.NewShare()
+	found = web.NewCallerUsage()
 	s.of[who] = found
 	return found
 }
 
-// TakeShare refuses a request if the caller's share is used up. If it returns a share, that share
-// holds a slot for the request until Leave is called.
-func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, error) {
-	cfg := rq.Node.Live.Load()
+// Throttle refuses a request if the caller exceeds its rate limit or its limit of concurrent requests. If it returns a
+// web.CallerUsage, the request holds a slot in it, which must be released when the request ends.
+func (room *Handlers) Throttle(rq web.Request, r *web.ServedRoute) (*web.CallerUsage, error) {
+	cfg := rq.Node.LiveConfig.Load()
 	perSecond := cfg.Rates.Reads
 	if r.Verb == access.Write {
 		perSecond = cfg.Rates.Writes
@@ -87,9 +90,9 @@ func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, err
 	if who == "" {
 		who = networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
 	}
-	mine := room.Shares.Find(who)
-	if mine.Handled.Add(1) > web.Part(cfg.MaxInFlight) && fair {
-		mine.Leave()
+	mine := room.CallerUsage.Find(who)
+	if mine.InFlight.Add(1) > web.PerCallerLimit(cfg.MaxInFlight) && fair {
+		mine.FinishRequest()
 		rq.Node.Counters.Throttled.Inc()
 		return nil, model.Errorf(model.CodeThrottled, "%s already uses a quarter of this node's concurrent requests (server.max_in_flight is %d); try again", who, cfg.MaxInFlight)
 	}
@@ -100,8 +103,8 @@ func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, err
 	if r.Verb == access.Write {
 		limiter = &mine.Writes
 	}
-	if !mayAsk(rq, bounded(limiter, perSecond), perSecond) {
-		mine.Leave()
+	if !allowRequest(rq, currentLimiter(limiter, perSecond), perSecond) {
+		mine.FinishRequest()
 		rq.Node.Counters.Throttled.Inc()
 		return nil, model.Errorf(model.CodeThrottled, "%s sends more than %d such requests a second (server.rates)", who, perSecond)
 	}
@@ -115,9 +118,9 @@ const (
 	headerRateReset     = "Ratelimit-Reset"
 )
 
-// bounded returns a caller's limiter, and replaces it if the setting has changed. The burst is one
+// currentLimiter returns a caller's limiter, and replaces it if the setting has changed. The burst is one
 // second's worth of requests.
-func bounded(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
+func currentLimiter(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
 	for {
 		l := at.Load()
 		if l != nil && l.Burst() == perSecond {
@@ -127,8 +130,8 @@ func bounded(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
 	}
 }
 
-// mayAsk counts one request against the caller's rate limit, and reports the remainder in headers.
-func mayAsk(rq web.Request, l *rate.Limiter, perSecond int) bool {
+// allowRequest counts one request against the caller's rate limit, and reports the remainder in headers.
+func allowRequest(rq web.Request, l *rate.Limiter, perSecond int) bool {
 	ok := l.Allow()
 	left := max(0, l.Tokens())
 	h := &rq.Ctx.Response.Header
@@ -138,11 +141,11 @@ func mayAsk(rq web.Request, l *rate.Limiter, perSecond int) bool {
 	return ok
 }
 
-// wrongOf returns the limiter for invalid credentials from the request's address, or an error if
+// badCredentialsLimiter returns the limiter for invalid credentials from the request's address, or an error if
 // its limit is exceeded.
-func (room *Room) wrongOf(rq web.Request) (*rate.Limiter, error) {
+func (room *Handlers) badCredentialsLimiter(rq web.Request) (*rate.Limiter, error) {
 	from := networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
-	wrong := room.Shares.Find(from).Wrong
+	wrong := room.CallerUsage.Find(from).BadCredentials
 	if web.AuthMode(rq) == config.AuthEnforce && wrong.Tokens() < 1 {
 		rq.Node.Counters.Throttled.Inc()
 		return nil, model.Errorf(model.CodeThrottled, "%s has sent too many wrong credentials; try again", from)

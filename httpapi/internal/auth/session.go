@@ -21,11 +21,11 @@ type sessionAnswer struct {
 	// Projects lists the caller's projects, if the caller has no role for all projects. Other
 	// projects are hidden.
 	Projects []string `json:"projects,omitempty"`
-	// Needs lists the required role for each kind of change that the caller may not make.
-	Needs map[string]model.Role `json:"needs"`
+	// RequiredRoles maps each kind of resource that the caller may not change to the lowest role that may change it.
+	RequiredRoles map[string]model.Role `json:"needs"`
 }
 
-// changeable lists the kinds of changes that a session reports on.
+// changeable lists the kinds of resources for which Session reports whether the caller may change them.
 var changeable = map[string]access.Resource{
 	"packages": access.Packages, "deployments": access.Deployments, "clusters": access.Clusters, "nodes": access.Nodes, "backups": access.Backups, "publications": access.Publications,
 	"state": access.State,
@@ -33,18 +33,18 @@ var changeable = map[string]access.Resource{
 
 // Session answers GET /api/v1/session.
 func Session(rq web.Request) error {
-	answer := sessionAnswer{Needs: map[string]model.Role{}}
+	answer := sessionAnswer{RequiredRoles: map[string]model.Role{}}
 	caller := web.CallerOf(rq.Ctx)
 	if caller != nil {
-		answer.Principal, answer.Role, answer.SignedIn = caller.Principal, caller.Role, rq.HasCookie()
+		answer.Principal, answer.Role, answer.SignedIn = caller.Principal, caller.Role, rq.UsesCookieAuth()
 	}
 	if rq.Node.IsTenant(caller) {
 		answer.Projects = slices.Sorted(maps.Keys(caller.Projects))
 	}
 	if web.AuthMode(rq) == config.AuthEnforce && caller != nil {
 		for kind, resource := range changeable {
-			if !caller.Rights.Has(resource, access.Write) && !web.InSome(caller, resource, access.Write) {
-				answer.Needs[kind] = access.Least(resource, access.Write)
+			if !caller.Rights.Has(resource, access.Write) && !web.AllowedInAnyProject(caller, resource, access.Write) {
+				answer.RequiredRoles[kind] = access.LowestRoleWith(resource, access.Write)
 			}
 		}
 	}

@@ -17,8 +17,8 @@ import (
 const (
 	// maxTokenName limits a token's name, in bytes.
 	maxTokenName = 128
-	// keptExpired is how long an expired token is still listed.
-	keptExpired = 30 * 24 * time.Hour
+	// expiredTokenRetention is how long an expired token is still listed.
+	expiredTokenRetention = 30 * 24 * time.Hour
 )
 
 func newTokenAnswer(t model.AccessToken, grants []model.Grant) model.TokenInfo {
@@ -31,7 +31,7 @@ func newTokenAnswer(t model.AccessToken, grants []model.Grant) model.TokenInfo {
 			a.Roles = append(a.Roles, g.Role)
 		}
 	}
-	a.Projects = rolesIn(access.InProjects(grants, a.Principal))
+	a.Projects = rolesIn(access.RightsByProject(grants, a.Principal))
 	return a
 }
 
@@ -43,7 +43,7 @@ func rolesIn(projects map[string]access.Set) map[string]model.Role {
 	}
 	roles := make(map[string]model.Role, len(projects))
 	for project, rights := range projects {
-		roles[project] = rights.RoleIn()
+		roles[project] = rights.HighestProjectRole()
 	}
 	return roles
 }
@@ -63,7 +63,7 @@ func ListTokens(rq web.Request) error {
 		}
 		tokens, err := storage.ListTokens(r)
 		for _, t := range tokens {
-			if governs(caller, t.Project) {
+			if managesAccess(caller, t.Project) {
 				list = append(list, newTokenAnswer(t, grants))
 			}
 		}
@@ -72,8 +72,8 @@ func ListTokens(rq web.Request) error {
 	return rq.AnswerResult(list, err)
 }
 
-// CreateToken creates a token and grants it a role in the same change. With first, it does so
-// only if no access rights exist yet.
+// CreateToken creates a token and grants it a role in the same change. If the request sets "first", it does so only if
+// no access rights exist yet.
 func CreateToken(rq web.Request) error {
 	var wanted struct {
 		Name  string         `json:"name"`
@@ -83,7 +83,7 @@ func CreateToken(rq web.Request) error {
 		// Project is the project in which the role applies. Empty means all projects.
 		Project string `json:"project"`
 	}
-	if err := rq.SmallBody(&wanted); err != nil {
+	if err := rq.DecodeOptionalBody(&wanted); err != nil {
 		return err
 	}
 	ttl := identity.DefaultLifetime
@@ -99,7 +99,7 @@ func CreateToken(rq web.Request) error {
 		return web.InvalidField("ttl", "ttl must be a duration from 1m to %dh, such as 720h, not %q", int(identity.MaxLifetime.Hours()), web.Printable([]byte(wanted.TTL)))
 	}
 	var err error
-	if wanted.Project, err = governed(web.CallerOf(rq.Ctx), wanted.Project); err != nil {
+	if wanted.Project, err = projectOrDefault(web.CallerOf(rq.Ctx), wanted.Project); err != nil {
 		return err
 	}
 	if wanted.Project != model.AllProjects {
@@ -109,8 +109,8 @@ func CreateToken(rq web.Request) error {
 	}
 	var answer model.TokenInfo
 	err = changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
-		if !governs(by, wanted.Project) {
-			return nil, model.Errorf(model.CodeForbidden, "%s cannot create tokens %s", by.Principal, whereHolds(wanted.Project))
+		if !managesAccess(by, wanted.Project) {
+			return nil, model.Errorf(model.CodeForbidden, "%s cannot create tokens %s", by.Principal, describeScope(wanted.Project))
 		}
 		if err := checkProject(r, wanted.Project); err != nil {
 			return nil, err
@@ -119,7 +119,7 @@ func CreateToken(rq web.Request) error {
 			return nil, model.Errorf(model.CodeFailedPrecondition, "this control plane already has access rights set up; to add another admin: oprc-pm token create --role admin")
 		}
 		if wanted.Role != "" {
-			if err := mayGive(by, wanted.Role, wanted.Project); err != nil {
+			if err := checkMayGrant(by, wanted.Role, wanted.Project); err != nil {
 				return nil, err
 			}
 		}
@@ -170,7 +170,7 @@ func dropExpired(rq web.Request) {
 		}
 		c := storage.DeleteAccess{Seen: seen}
 		for _, t := range tokens {
-			if t.ManagedBy != model.ManagedByConfig && time.Since(t.ExpiresAt) > keptExpired {
+			if t.ManagedBy != model.ManagedByConfig && time.Since(t.ExpiresAt) > expiredTokenRetention {
 				keys, err := recordsOf(r, t)
 				if err != nil {
 					return nil, err
@@ -257,15 +257,15 @@ func changeToken(rq web.Request, change func(r storage.Reader, seen uint64, t mo
 		if !there {
 			return nil, model.Errorf(model.CodeNotFound, "token %q does not exist", id)
 		}
-		// A caller who rotates a token learns its new secret.
+		// A caller who rotates a token learns its new secret, so the caller must have all of the token's rights.
 		grants, err := storage.ListGrants(r)
 		if err != nil {
 			return nil, err
 		}
-		if err := mayTake(by, t, grants); err != nil {
+		if err := checkMayChangeToken(by, t, grants); err != nil {
 			return nil, err
 		}
-		if err := ours(t.ManagedBy); err != nil {
+		if err := refuseManagedByConfig(t.ManagedBy); err != nil {
 			return nil, err
 		}
 		return change(r, seen, t)

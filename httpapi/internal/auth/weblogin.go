@@ -24,14 +24,15 @@ import (
 const (
 	// attemptLifetime is how long a user has to sign in.
 	attemptLifetime = 10 * time.Minute
-	// maxPage limits the requested page, and maxCode the code that an issuer sends back, in bytes.
+	// maxPage limits the length of the console page to open after the sign-in, and maxCode limits the authorization
+	// code that an issuer sends back. Both are in bytes.
 	maxPage = 1 << 10
 	maxCode = 8 << 10
 )
 
-// webAttempt is what web.AttemptCookie holds.
+// webAttempt is the state of a browser's sign-in in progress. It is kept in a cookie.
 type webAttempt struct {
-	issuers.Attempt
+	issuers.LoginAttempt
 	// Page is the console page to open after the sign-in.
 	Page string `json:"page"`
 }
@@ -39,9 +40,9 @@ type webAttempt struct {
 // BeginLogin redirects a browser to an issuer.
 func BeginLogin(rq web.Request, name string) error {
 	if web.AuthMode(rq) == config.AuthOff {
-		return nobodySignsIn(rq)
+		return signInDisabledError(rq)
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	flow, err := rq.Node.Issuers.Flow(ctx, name)
 	if err != nil {
@@ -50,7 +51,7 @@ func BeginLogin(rq web.Request, name string) error {
 	if err := refusesSignIn(rq); err != nil {
 		return err
 	}
-	attempt := webAttempt{Attempt: issuers.NewAttempt(callback(rq, name)), Page: string(rq.Ctx.QueryArgs().Peek("page"))}
+	attempt := webAttempt{LoginAttempt: issuers.NewLoginAttempt(callback(rq, name)), Page: string(rq.Ctx.QueryArgs().Peek("page"))}
 	if len(attempt.Page) > maxPage || !strings.HasPrefix(attempt.Page, "#") {
 		attempt.Page = ""
 	}
@@ -59,27 +60,28 @@ func BeginLogin(rq web.Request, name string) error {
 		return err
 	}
 	if rq.Ctx.IsGet() { // HEAD must not disturb a sign-in in progress
-		rq.SetCookie(web.AttemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
+		rq.SetCookie(web.LoginAttemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
 	}
-	goTo(rq, flow.URL(attempt.Attempt))
+	goTo(rq, flow.AuthCodeURL(attempt.LoginAttempt))
 	return nil
 }
 
 // FinishLogin handles a browser that returns from an issuer.
-func (room *Room) FinishLogin(rq web.Request, name string) error {
+func (room *Handlers) FinishLogin(rq web.Request, name string) error {
 	var attempt webAttempt
-	text, err := base64.RawURLEncoding.DecodeString(string(rq.Ctx.Request.Header.Cookie(web.AttemptCookie)))
+	text, err := base64.RawURLEncoding.DecodeString(string(rq.Ctx.Request.Header.Cookie(web.LoginAttemptCookie)))
 	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != callback(rq, name) {
-		return model.Errorf(model.CodeInvalid, "this login did not begin in this browser within the last %v: start again at %s/", attemptLifetime, origin(rq)+rq.Node.ConsoleBelow())
+		return model.Errorf(model.CodeInvalid, "this login did not begin in this browser within the last %v: start again at %s/", attemptLifetime, origin(rq)+rq.Node.ConsoleBasePath())
 	}
-	// Only the issuer's response ends the attempt. A probe of the URL or an older tab does not.
+	// Only the issuer's response ends the sign-in attempt and clears its cookie. A HEAD request for the URL, or a
+	// response for an older browser tab, must not end it.
 	if !rq.Ctx.IsGet() {
-		goTo(rq, origin(rq)+rq.Node.ConsoleBelow()+"/")
+		goTo(rq, origin(rq)+rq.Node.ConsoleBasePath()+"/")
 		return nil
 	}
 	args := rq.Ctx.QueryArgs()
 	if string(args.Peek("state")) == attempt.State {
-		rq.SetCookie(web.AttemptCookie, "", 0, fasthttp.CookieSameSiteLaxMode)
+		rq.SetCookie(web.LoginAttemptCookie, "", 0, fasthttp.CookieSameSiteLaxMode)
 	}
 	if refused := args.Peek("error"); len(refused) > 0 {
 		return model.Errorf(model.CodeForbidden, "%s did not sign you in: %s %s", name, web.Printable(refused), web.Printable(args.Peek("error_description")))
@@ -88,13 +90,13 @@ func (room *Room) FinishLogin(rq web.Request, name string) error {
 	if len(code) > maxCode {
 		return web.InvalidField("code", "code is longer than %d bytes", maxCode)
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	flow, err := rq.Node.Issuers.Flow(ctx, name)
 	if err != nil {
 		return issuerFailed(rq, name, err)
 	}
-	tokens, err := flow.Finish(ctx, attempt.Attempt, string(args.Peek("state")), string(code))
+	tokens, err := flow.ExchangeCode(ctx, attempt.LoginAttempt, string(args.Peek("state")), string(code))
 	if err != nil {
 		return issuerFailed(rq, name, err)
 	}
@@ -106,13 +108,13 @@ func (room *Room) FinishLogin(rq web.Request, name string) error {
 		rq.SetCookie(web.WarningCookie, url.PathEscape(login.Warning), time.Minute, fasthttp.CookieSameSiteLaxMode)
 	}
 	rq.SetCookie(web.LoginCookie, login.Secret, identity.LoginLifetime, fasthttp.CookieSameSiteStrictMode)
-	goTo(rq, origin(rq)+rq.Node.ConsoleBelow()+"/"+attempt.Page)
+	goTo(rq, origin(rq)+rq.Node.ConsoleBasePath()+"/"+attempt.Page)
 	return nil
 }
 
 // issuerFailed returns an error that explains why the sign-in failed.
 func issuerFailed(rq web.Request, name string, err error) error {
-	if identity.Refused(err) {
+	if identity.IsCredentialRejected(err) {
 		return web.Unauthenticated(err)
 	}
 	if model.CodeOf(err) != model.CodeInternal {
@@ -124,14 +126,14 @@ func issuerFailed(rq web.Request, name string, err error) error {
 
 // origin returns this server's URL as the client sees it, without a trailing slash.
 func origin(rq web.Request) string {
-	if public := rq.Node.Public.Origin.Text; public != "" {
-		return public + rq.Prefix()
+	if public := rq.Node.PublicAddress.Origin.Text; public != "" {
+		return public + rq.PathPrefix()
 	}
 	scheme := "http://"
 	if rq.Ctx.IsTLS() {
 		scheme = "https://"
 	}
-	return scheme + string(rq.Ctx.Host()) + rq.Prefix()
+	return scheme + string(rq.Ctx.Host()) + rq.PathPrefix()
 }
 
 // callback returns the URL to which an issuer redirects browsers.

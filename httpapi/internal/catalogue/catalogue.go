@@ -55,8 +55,8 @@ type cataloguePackage struct {
 	Functions []jsontext.Value `json:"functions"`
 }
 
-// answerCatalogue lists the results of items for every package, or only for ?package=. ?filter=
-// matches a substring of the key.
+// answerCatalogue responds with a list of what the items function appends for each package, or only for the package in
+// ?package=. The parameter ?filter= is passed to items, which matches it as a substring of the key.
 func answerCatalogue(rq web.Request, items func(dst []byte, pkg cataloguePackage, filter string) ([]byte, error)) error {
 	only, err := rq.QueryName("package")
 	if err != nil {

@@ -19,11 +19,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A module is named by its hash, so anyone who knows the name may download it: units, which have no
-// token, fetch it when they start. Package modules stores it, and copies it between the nodes. The
-// list of modules comes from the scripts, which all nodes have, and from the node's own files.
+// This file serves WebAssembly modules. A module's id is its hash, and anyone who knows the id may download the module,
+// because units fetch it when they start and have no token. Package modules stores the modules, and copies them between
+// the nodes. The list of modules combines the builds of the stored scripts, which all nodes have, with the files on
+// this node.
 
-// The path and the limits of modules.
+// The URL path and the content type of WebAssembly modules.
 const (
 	ArtifactPath = "/api/v1/artifacts/"
 	contentWASM  = "application/wasm"
@@ -43,7 +44,7 @@ type artifactAnswer struct {
 	SourcePackage  string     `json:"source_package,omitempty"`
 	SourceFunction string     `json:"source_function,omitempty"`
 	BuiltAt        *time.Time `json:"built_at,omitempty"`
-	// Unused is true if no stored document names the module. Only lists say so.
+	// Unused is true if no stored document refers to the module. It is set only in lists.
 	Unused bool `json:"unused,omitzero"`
 }
 
@@ -54,8 +55,8 @@ func ListArtifacts(rq web.Request) error {
 	var named []string
 	err := rq.Read(func(r storage.Reader) (err error) {
 		if all, err = storage.ListScripts(r, ""); err == nil && !tenant {
-			var names modules.Names
-			names, err = modules.Read(r)
+			var names modules.References
+			names, err = modules.ReadReferences(r)
 			named = names.All()
 		}
 		return err
@@ -90,7 +91,7 @@ func ListArtifacts(rq web.Request) error {
 	return rq.AnswerValue(slices.CompactFunc(list, func(a, b artifactAnswer) bool { return a.ID == b.ID }))
 }
 
-// moduleID reads the id from the path.
+// moduleID reads a module's id from the request path, validates it, and returns it in lower case.
 func moduleID(rq web.Request) (string, error) {
 	id, err := rq.PathParam("id")
 	if err == nil && !modules.IsID(strings.ToLower(id)) {
@@ -109,10 +110,10 @@ func GetArtifact(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	body := &download{conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, end: time.Now().Add(transferTimeout)}
+	body := &download{conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, end: time.Now().Add(transferTimeout)}
 	var size int64
 	if here {
-		body.ReadCloser, size, err = rq.Node.Modules.OpenHere(id)
+		body.ReadCloser, size, err = rq.Node.Modules.OpenLocal(id)
 	} else {
 		body.ReadCloser, size, err = rq.Node.Modules.Open(rq.Node.Base, id)
 	}
@@ -122,7 +123,8 @@ func GetArtifact(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	// An agent resumes a download. Other ranges get the whole module, as RFC 9110 allows.
+	// Only a range that reaches the end of the module is honored, so that an agent can resume a download. Other ranges
+	// get the whole module, as RFC 9110 allows.
 	if from, to, err := fasthttp.ParseByteRange(rq.Ctx.Request.Header.Peek(fasthttp.HeaderRange), int(size)); err == nil && from <= to && to == int(size)-1 {
 		if _, err := io.CopyN(io.Discard, body.ReadCloser, int64(from)); err != nil {
 			return errors.Join(err, body.Close())
@@ -142,15 +144,15 @@ func GetArtifact(rq web.Request) error {
 // client that stalls is dropped.
 type download struct {
 	io.ReadCloser
-	conn     net.Conn
-	patience time.Duration
-	end      time.Time
+	conn         net.Conn
+	writeTimeout time.Duration
+	end          time.Time
 }
 
 // Read implements io.Reader.
 func (d *download) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
-	d.conn.SetWriteDeadline(web.Within(d.patience, d.end))
+	d.conn.SetWriteDeadline(web.CappedDeadline(d.writeTimeout, d.end))
 	return n, err
 }
 
@@ -160,7 +162,7 @@ func GetArtifactStatus(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := rq.Node.Started(); err != nil { // until then the node does not know all others
+	if err := rq.Node.CheckStarted(); err != nil { // until then the node does not know all others
 		return err
 	}
 	if rq.Node.CheckModuleURLs != nil {
@@ -168,9 +170,9 @@ func GetArtifactStatus(rq web.Request) error {
 			return err
 		}
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
-	return rq.AnswerValue(model.ModuleStatus{ID: id, URL: urlOf(rq.Node, id), Stored: rq.Node.Modules.Stored(ctx, id)})
+	return rq.AnswerValue(model.ModuleStatus{ID: id, URL: urlOf(rq.Node, id), Stored: rq.Node.Modules.MajorityHas(ctx, id)})
 }
 
 // PutArtifact stores a module that was built elsewhere, under its hash.
@@ -179,7 +181,7 @@ func PutArtifact(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := rq.Node.Started(); err != nil {
+	if err := rq.Node.CheckStarted(); err != nil {
 		return err
 	}
 	body, size := rq.UploadBody(transferTimeout)
@@ -196,22 +198,22 @@ func PutArtifact(rq web.Request) error {
 	return rq.AnswerValue(artifactAnswer{ID: id, Size: size, URL: urlOf(rq.Node, id)})
 }
 
-// PruneModules has one node remove the modules that nothing names.
+// PruneModules asks one node to remove the modules that no stored document refers to.
 func PruneModules(rq web.Request) error {
 	var body struct {
 		Node   string `json:"node"`
 		DryRun bool   `json:"dry_run"`
 	}
-	if err := rq.SmallBody(&body); err != nil {
+	if err := rq.DecodeOptionalBody(&body); err != nil {
 		return err
 	}
-	web.NoteDryRun(rq, body.DryRun)
-	answer, err := rq.Inspect(body.Node, diagnosis.Question{About: diagnosis.AboutPruning, DryRun: body.DryRun})
+	web.SetAuditDryRun(rq, body.DryRun)
+	answer, err := rq.Inspect(body.Node, diagnosis.Question{Topic: diagnosis.AboutPruning, DryRun: body.DryRun})
 	if err != nil {
 		return err
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, answer)
 }
 
-// transferTimeout limits the upload or download of a module, however steadily it moves.
+// transferTimeout limits the total time of a module's upload or download, even if it keeps making progress.
 const transferTimeout = time.Hour

@@ -21,9 +21,9 @@ import (
 
 // This file exports objects into a backup on request.
 
-// BackUp makes a backup now. It counts as the caller's export. The answer has a line of progress each second, so
-// that no proxy ends a long backup.
-func (room *Room) BackUp(rq web.Request) error {
+// BackUp makes a backup of a deployment's objects now. It uses one of the slots for exports. The response has a line of
+// progress each second, so that no proxy times out during a long backup.
+func (room *Handlers) BackUp(rq web.Request) error {
 	s, cluster, err := subjectOf(rq)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
 	if err != nil {
@@ -31,15 +31,15 @@ func (room *Room) BackUp(rq web.Request) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	m, err := room.reachUnits(ctx, rq, &room.transferSlots, s.Deployment, grids.UnitsToBackUp(s.Units, cluster), cluster, false)
+	m, err := room.findGridsOfUnits(ctx, rq, &room.transferSlots, s.Deployment, grids.UnitsToBackUp(s.Units, cluster), cluster, false)
 	if err != nil {
-		return grids.WithoutOffer(err)
+		return grids.WithoutClusterHint(err)
 	}
 	defer m.Close()
 	if err := plans.CheckCollections(rq, &m.Deployment, grids.CollectionNames(m.Collections)...); err != nil {
 		return err
 	}
-	body := startExport(rq, &grids.LargeTurn{}, cancel)
+	body := startExport(rq, &grids.LargeObjectPermit{}, cancel)
 	lines := json.NewEncoder(body) // if the client has gone, ctx ends
 
 	var count atomic.Int64
@@ -50,7 +50,7 @@ func (room *Room) BackUp(rq web.Request) error {
 			_ = lines.Encode(model.BackupProgress{Objects: count.Load()})
 		}
 	})
-	b, warning, err := rq.Node.ObjectBackups.Request(ctx, &s, cluster, func(ctx context.Context, to objects.Output) (int, error) {
+	b, warning, err := rq.Node.ObjectBackups.BackUpOnRequest(ctx, &s, cluster, func(ctx context.Context, to objects.Output) (int, error) {
 		return m.ExportAll(ctx, to, func() error { count.Add(1); return nil })
 	})
 	ended()
@@ -60,23 +60,24 @@ func (room *Room) BackUp(rq web.Request) error {
 	if err != nil {
 		last.Backup, last.Error = nil, forClient(rq, err).Error()
 	}
-	rq.IsAbout(s.Key + "/" + b.ID)
-	rq.CountObjects(b.Objects)
+	rq.SetAuditName(s.Key + "/" + b.ID)
+	rq.SetAuditObjectCount(b.Objects)
 	_ = lines.Encode(last)
 	body.finish(err == nil)
 	return err
 }
 
-// subjectOf returns the deployment in the path, and the one of its Clusters that the caller means.
+// subjectOf returns the deployment in the request path, and the cluster to back up. The cluster is "" if the
+// deployment's clusters share their objects.
 func subjectOf(rq web.Request) (s backup.Subject, cluster string, err error) {
 	cluster, err = clusterChoice(rq)
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return s, "", err
 	}
-	if s.Deployment, s.Units, err = rq.DeveloperDeployment(); err != nil {
+	if s.Deployment, s.Units, err = rq.AuthorizedDeployment(); err != nil {
 		return s, "", err
 	}
-	if err := cmp.Or(rq.Node.ObjectBackups.Configured(), grids.RequireSite(&s.Deployment, cluster)); err != nil {
+	if err := cmp.Or(rq.Node.ObjectBackups.CheckConfigured(), grids.RequireSite(&s.Deployment, cluster)); err != nil {
 		return s, "", err
 	}
 	clusters := s.Clusters()
@@ -89,8 +90,8 @@ func subjectOf(rq web.Request) (s backup.Subject, cluster string, err error) {
 	case !slices.Contains(clusters, unit.Cluster):
 		return s, "", model.Errorf(model.CodeConflict, "the deployment does not run in cluster %s yet", unit.Cluster)
 	}
-	rq.ActsOn(unit.Cluster)
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	rq.SetAuditCluster(unit.Cluster)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	_, err = rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		s.Owner, err = backup.OwnerOf(r, s.Project)

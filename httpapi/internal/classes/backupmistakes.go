@@ -9,10 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file refuses a backup that does not have the objects which the caller has asked for. Its export would look whole.
+// This file refuses to export or restore a backup that does not hold the objects that the caller asked for. Nothing in
+// the export would show that.
 
-// refuseOutage refuses a merge that has an Outage: its site was not read at that time.
-func (r *reachableBackups) refuseOutage(rq web.Request, merged backup.Backup, until time.Time) error {
+// refuseOutage refuses a backup that was merged with changes up to the time until, if that time falls in an outage: a
+// period in which the leader did not collect the site's changes. Nobody knows which writes of that period came before
+// until.
+func (r *accessibleBackups) refuseOutage(rq web.Request, merged backup.Backup, until time.Time) error {
 	cluster, outage := merged.Cluster, merged.Outage
 	stamp := func(at time.Time) string { return at.UTC().Format(time.RFC3339) }
 	began, ended := stamp(outage.Began), stamp(outage.Ended)
@@ -20,7 +23,8 @@ func (r *reachableBackups) refuseOutage(rq web.Request, merged backup.Backup, un
 	ways := fmt.Sprintf(". Use --from-backup %s for none of them, or --from-backup %s for all", began, ended)
 	switch isOpen := outage.Ended.IsZero(); {
 	case isOpen && (r.toRestore || !r.collectsChanges()):
-		// A restore is how a site that never returns gets its objects back. Without changes, a time means the backup before it.
+		// Allow a restore, because that is how a site that never reconnects gets its objects back. And if the
+		// deployment does not collect changes, a time simply selects the last backup before it.
 		return nil
 	case isOpen:
 		cause = fmt.Sprintf("%s was not read after %s, so nobody knows its writes from then until %s", cluster, began, stamp(until))
@@ -35,9 +39,10 @@ func (r *reachableBackups) refuseOutage(rq web.Request, merged backup.Backup, un
 	return nil
 }
 
-// refuseOtherSite refuses the id of one site's backup in a request for another site. An import would mix their objects
-// for good. A class that does not run everywhere takes its objects along to another cluster, so it gets only a warning.
-func (r *reachableBackups) refuseOtherSite(rq web.Request, b backup.Backup, id string) error {
+// refuseOtherSite refuses a request for one site that names the id of another site's backup. Importing that backup
+// would mix the objects of the two sites permanently. A deployment that does not run at every site takes its objects
+// along when it moves to another cluster, so it gets only a warning.
+func (r *accessibleBackups) refuseOtherSite(rq web.Request, b backup.Backup, id string) error {
 	if b.Cluster == "" || r.cluster == "" || b.Cluster == r.cluster {
 		return nil
 	}

@@ -20,62 +20,66 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file lists and reads the backups of objects. A backup belongs to the project that had its deployment at the
-// time, so these routes need no deployment.
+// This file lists and reads the backups of objects. A backup belongs to the project that owned its deployment when the
+// backup was made, so these routes also work after the deployment is deleted.
 
-// reachableBackups is the part of a deployment's backups that a caller has the route's right for.
-type reachableBackups struct {
+// accessibleBackups holds the backups of one deployment that the caller may use on this route, and what is needed to
+// choose one of them.
+type accessibleBackups struct {
 	key, cluster string
-	// all are sorted, the newest first. unlisted is why those of one destination may be missing, or nil.
-	all      []backup.Backup
-	unlisted error
-	// owner is that of the deployment, if it exists and the caller has the right for it.
+	// all holds the backups, newest first. listErr is set if a destination could not be listed, so that all may be
+	// incomplete.
+	all     []backup.Backup
+	listErr error
+	// owner identifies the deployment's project (see backup.OwnerOf). It is empty if the deployment does not exist, or
+	// if the caller may not access it.
 	owner string
-	// deployment is nil if it does not exist, or if the caller has no right for it.
+	// deployment is nil if the deployment does not exist, or if the caller may not access it.
 	deployment *model.Deployment
-	// namesakes counts the backups of the chosen cluster that an earlier project with the owner's name has made.
-	namesakes int
-	// revision is the stored one that the caller means by before-N, or nil.
+	// ofEarlierProject counts the chosen cluster's backups that were made by a deleted project with the same name as
+	// the deployment's project.
+	ofEarlierProject int
+	// revision is the stored revision N if the caller asked for the backup "before-N", and otherwise nil.
 	revision *model.Revision
-	// restore is the last one in the cluster whose latest backup the caller wants, or the zero value.
+	// restore is the last restore in the cluster whose latest backup the caller wants, or the zero value.
 	restore model.RestoreSwitch
-	// toRestore means that the chosen backup will replace objects.
+	// toRestore is true if the backup is being chosen for a restore, and not for an export.
 	toRestore bool
-	// allowed has the mistakes that an export may make.
+	// allowed lists the likely mistakes that the caller has explicitly allowed for this export.
 	allowed model.Allowed
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
-func (r *reachableBackups) ofCluster() []backup.Backup {
+func (r *accessibleBackups) ofCluster() []backup.Backup {
 	return slices.DeleteFunc(slices.Clone(r.all), func(b backup.Backup) bool { return r.cluster != "" && b.Cluster != "" && b.Cluster != r.cluster })
 }
 
-// reachBackups lists the backups of the key in the path, for a caller who wants the one with an id, or the latest.
-// If it succeeds, leave must be called.
-func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id string) (r reachableBackups, leave func(), err error) {
+// findBackups lists the backups of deployment key that the caller may use. id is the id or the name, such as "latest",
+// of the backup that the caller wants. If findBackups succeeds, leave must be called to release the request's slot.
+func (room *Handlers) findBackups(ctx context.Context, rq web.Request, key, id string) (r accessibleBackups, leave func(), err error) {
 	r.key = key
 	if r.cluster, err = clusterChoice(rq); err != nil {
 		return r, nil, err
 	}
-	// The project is not known yet, so each caller gets the slots of one.
-	caller, _ := web.Sender(rq.Ctx)
+	// The project is not known yet, so the limit per project is applied to each caller instead.
+	caller, _ := web.PrincipalAndCredential(rq.Ctx)
 	if leave, err = room.backupSlots.take(caller, key+" for "+caller); err != nil {
 		rq.Node.Counters.Throttled.Inc()
 		return r, nil, model.Errorf(model.CodeThrottled, "this node is reading too many backups; try again")
 	}
-	r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, r.cluster)
-	if err = r.narrow(rq, id); err == nil && r.cluster != "" && r.unlisted == nil && !r.answers(id) {
-		r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, "")
-		err = r.narrow(rq, id)
+	r.all, r.listErr = rq.Node.ObjectBackups.List(ctx, key, r.cluster)
+	if err = r.filterByRights(rq, id); err == nil && r.cluster != "" && r.listErr == nil && !r.sufficesFor(id) {
+		r.all, r.listErr = rq.Node.ObjectBackups.List(ctx, key, "")
+		err = r.filterByRights(rq, id)
 	}
 	switch {
 	case err != nil, len(r.all) > 0:
-	case r.unlisted != nil:
-		err = r.unlisted
+	case r.listErr != nil:
+		err = r.listErr
 	case r.owner == "":
 		err = model.Errorf(model.CodeNotFound, "deployment %q does not exist, and has no backups that you may use", key)
 	default:
-		err = rq.Node.ObjectBackups.Configured()
+		err = rq.Node.ObjectBackups.CheckConfigured()
 	}
 	if err != nil {
 		leave()
@@ -83,8 +87,9 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id stri
 	return r, leave, err
 }
 
-// answers reports whether the backups of other clusters can't matter to a caller who wants the one with an id.
-func (r *reachableBackups) answers(id string) bool {
+// sufficesFor reports whether the backups listed so far are enough to resolve id, so that the backups of other clusters
+// need not be listed.
+func (r *accessibleBackups) sufficesFor(id string) bool {
 	if id == model.LatestBackup && r.isRestoredLatest() {
 		id = r.restore.Backup
 	}
@@ -94,16 +99,18 @@ func (r *reachableBackups) answers(id string) bool {
 	return slices.ContainsFunc(r.all, func(b backup.Backup) bool { return b.ID == id })
 }
 
-// narrow drops the backups of other projects. Only an admin reaches those of a project that no longer exists.
-func (r *reachableBackups) narrow(rq web.Request, id string) error {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+// filterByRights drops the backups of projects that the caller may not access, and reads the deployment. Only an admin
+// may access the backups of a project that no longer exists.
+func (r *accessibleBackups) filterByRights(rq web.Request, id string) error {
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	var d model.Deployment
 	owners, project := map[string]string{}, ""
 	for _, b := range r.all {
 		owners[b.Project] = ""
 	}
-	// The request's own view would hide the projects from a tenant.
+	// Read the store directly, because the request's own view hides other projects from a caller who has roles in only
+	// some.
 	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, func(view storage.Reader) error {
 		document, err := view.Get(storage.DeploymentKey(r.key))
 		if document != nil {
@@ -118,7 +125,7 @@ func (r *reachableBackups) narrow(rq web.Request, id string) error {
 		}
 		return err
 	})
-	now := rq.Standing()
+	now := rq.Authorization()
 	if err := cmp.Or(err, now.Check(ctx)); err != nil {
 		return err
 	}
@@ -131,17 +138,18 @@ func (r *reachableBackups) narrow(rq web.Request, id string) error {
 		if r.owner = owners[project]; d.Key != "" {
 			r.deployment = &d
 		}
-		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return b.Project != project || b.Owner == r.owner }))
+		r.ofEarlierProject = len(slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return b.Project != project || b.Owner == r.owner }))
 	}
 	r.all = slices.DeleteFunc(r.all, func(b backup.Backup) bool { return !may(b.Project, b.Owner) })
 	if r.deployment == nil {
 		return nil
 	}
-	return viewAll(rq, func(view storage.Reader) error { return r.readMeaning(view, id) })
+	return viewAllProjects(rq, func(view storage.Reader) error { return r.readNameContext(view, id) })
 }
 
-// readMeaning reads what the state says about a name that stands for an id.
-func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
+// readNameContext reads the state that is needed to resolve a backup's name: revision N for "before-N", and otherwise
+// the cluster's last restore.
+func (r *accessibleBackups) readNameContext(view storage.Reader, name string) error {
 	if number := model.BackupBefore(name); number != 0 {
 		revision, found, err := storage.DecodeRevision(view, r.key, number)
 		if found {
@@ -151,7 +159,7 @@ func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
 	}
 	cluster := r.cluster
 	if own := r.own(); cluster == "" && len(own) > 0 {
-		newest, _ := backup.Newest(own) // latest reports if the caller must choose a cluster
+		newest, _ := backup.NewestIgnoringPins(own) // latest reports if the caller must choose a cluster
 		cluster = newest.Cluster
 	}
 	record, err := storage.ReadObjectRestore(view, r.key, cluster)
@@ -162,18 +170,19 @@ func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
 }
 
 // own returns the backups of the chosen cluster that the deployment's project has made.
-func (r *reachableBackups) own() []backup.Backup {
+func (r *accessibleBackups) own() []backup.Backup {
 	return slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return r.owner != "" && b.Owner != r.owner })
 }
 
-// orFormer returns own, unless none of them precedes a time, or exists at all for the zero time. It then returns those that
-// the deployment has made in the project that it had at that time, because its objects have moved with it.
-func (r *reachableBackups) orFormer(rq web.Request, own []backup.Backup, until time.Time) []backup.Backup {
+// ownOrFormerProject returns own if it has a backup from until or earlier; a zero until accepts any backup. Otherwise
+// it looks for such backups from a project that the deployment belonged to before, because the objects have moved with
+// the deployment.
+func (r *accessibleBackups) ownOrFormerProject(rq web.Request, own []backup.Backup, until time.Time) []backup.Backup {
 	precedes := func(b backup.Backup) bool { return until.IsZero() || !b.CreatedAt.After(until) }
 	if r.deployment == nil || slices.ContainsFunc(own, precedes) {
 		return own
 	}
-	former := slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return !precedes(b) || !b.IsOf(r.deployment) })
+	former := slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return !precedes(b) || !b.BelongsTo(r.deployment) })
 	if len(former) == 0 {
 		return own
 	}
@@ -183,32 +192,32 @@ func (r *reachableBackups) orFormer(rq web.Request, own []backup.Backup, until t
 }
 
 // isRestoredLatest reports whether the cluster has had no backup since its last restore.
-func (r *reachableBackups) isRestoredLatest() bool {
+func (r *accessibleBackups) isRestoredLatest() bool {
 	for _, b := range r.own() {
 		if !b.Replaced {
-			return backup.Supersedes(r.restore, b.ID)
+			return backup.IsSupersededByRestore(r.restore, b.ID)
 		}
 	}
-	return backup.Supersedes(r.restore, "")
+	return backup.IsSupersededByRestore(r.restore, "")
 }
 
 // ListBackups lists the backups of a deployment's objects.
-func (room *Room) ListBackups(rq web.Request, key string) error {
-	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, model.LatestBackup)
+func (room *Handlers) ListBackups(rq web.Request, key string) error {
+	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, model.LatestBackup)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if r.unlisted != nil {
-		rq.Warn("the list may lack backups: " + web.AsModelError(r.unlisted).Message)
+	if r.listErr != nil {
+		rq.Warn("the list may lack backups: " + web.AsModelError(r.listErr).Message)
 	}
 	found := r.ofCluster()
-	if r.collectsChanges() && r.unlisted == nil {
-		if err := rq.Node.ObjectBackups.NoteChanges(rq.Node.Closing, r.owner, found); err != nil {
+	if r.collectsChanges() && r.listErr == nil {
+		if err := rq.Node.ObjectBackups.SetChangesUntil(rq.Node.Closing, r.owner, found); err != nil {
 			rq.Warn("it is not known how far the changes reach: " + web.AsModelError(err).Message)
 		}
 	}
-	list, c := []model.ObjectBackup{}, rq.Standing().Caller
+	list, c := []model.ObjectBackup{}, rq.Authorization().Caller
 	for _, b := range found {
 		if c != nil && !c.Rights.Has(access.Backups, access.Read) {
 			b.Files = nil
@@ -225,29 +234,30 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 // futureLeeway is how far the caller's clock may be ahead of the node's.
 const futureLeeway = time.Minute
 
-// choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
-func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string) (backup.Backup, error) {
+// choose returns the backup that id selects. id is a backup's id, a name such as "latest" or "before-7", or a time. An
+// explicit id may select a backup of any cluster, so that one site can take over the objects of another.
+func (r *accessibleBackups) choose(ctx context.Context, rq web.Request, id string) (backup.Backup, error) {
 	if at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil
 	}
 	own, until := r.own(), model.BackupTime(id)
 	if id == model.LatestBackup || !until.IsZero() {
-		own = r.orFormer(rq, own, until)
+		own = r.ownOrFormerProject(rq, own, until)
 	}
 	switch revision := model.BackupBefore(id); {
-	case r.unlisted != nil:
-		return backup.Backup{}, r.unlisted
+	case r.listErr != nil:
+		return backup.Backup{}, r.listErr
 	case revision != 0 && r.deployment != nil:
 		if own = slices.DeleteFunc(own, func(b backup.Backup) bool {
-			return !b.IsBefore(r.deployment, revision) || b.Predates(r.revision)
+			return !b.IsBeforeRevision(r.deployment, revision) || b.Predates(r.revision)
 		}); len(own) > 0 {
 			if r.revision == nil {
 				rq.Warn(fmt.Sprintf("revision %d is no longer stored, so %s matches only by its number; check the age of the backup", revision, id))
 			}
-			return backup.Newest(own)
+			return backup.NewestIgnoringPins(own)
 		}
-		if err := viewAll(rq, func(view storage.Reader) error {
-			return cmp.Or(refuseNewMember(view, r.deployment, revision), r.offerLater(view, revision))
+		if err := viewAllProjects(rq, func(view storage.Reader) error {
+			return cmp.Or(refuseNewMember(view, r.deployment, revision), r.suggestLaterBackup(view, revision))
 		}); err != nil {
 			return backup.Backup{}, err
 		}
@@ -264,14 +274,14 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 		return backup.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
 	case id == model.ReplacedBackup:
 		if own = slices.DeleteFunc(own, func(b backup.Backup) bool { return !b.Replaced }); len(own) > 0 {
-			return backup.Newest(own)
+			return backup.NewestIgnoringPins(own)
 		}
 	case time.Until(until) > futureLeeway:
 		return backup.Backup{}, model.Errorf(model.CodeInvalid, "%s is in the future, because the node's time is %s; for the newest objects, use latest",
 			id, time.Now().UTC().Format(time.RFC3339))
 	case !until.IsZero():
 		if own = slices.DeleteFunc(own, func(b backup.Backup) bool { return b.Replaced || b.Damaged || b.CreatedAt.After(until) }); len(own) > 0 {
-			base, err := backup.Newest(own)
+			base, err := backup.NewestIgnoringPins(own)
 			if err != nil {
 				return base, err
 			}
@@ -285,8 +295,9 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 	return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 }
 
-// withChanges merges a backup with the changes up to a time, or with all if that is zero.
-func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
+// withChanges merges a backup with the changes that were collected after it, up to the time until. A zero until
+// includes all changes.
+func (r *accessibleBackups) withChanges(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
 	merged, err := r.merge(ctx, rq, base, until)
 	if err == nil && merged.Outage != nil {
 		err = r.refuseOutage(rq, merged, until)
@@ -300,26 +311,29 @@ func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base
 	return base, nil
 }
 
-// longestMergeWait is well below the minute after which proxies end a silent request.
-const longestMergeWait = 30 * time.Second
+// maxMergeWait limits the wait that a request can ask for with "Prefer: wait=N". It is well below the minute after
+// which proxies end a silent request.
+const maxMergeWait = 30 * time.Second
 
-// merge waits for the end, unless the request has a header such as "Prefer: wait=10".
-func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
+// merge merges a backup with its later changes. It waits until the merge is done, unless the request limits the wait
+// with a header such as "Prefer: wait=10".
+func (r *accessibleBackups) merge(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
 	var seconds uint16
 	if _, err := fmt.Sscanf(string(rq.Ctx.Request.Header.Peek("Prefer")), "wait=%d", &seconds); err != nil || seconds == 0 {
 		return rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
 	}
-	return rq.Node.ObjectBackups.MergeWithin(rq.Node.Closing, min(time.Duration(seconds)*time.Second, longestMergeWait), r.deployment, base, until)
+	return rq.Node.ObjectBackups.MergeWithTimeout(rq.Node.Closing, min(time.Duration(seconds)*time.Second, maxMergeWait), r.deployment, base, until)
 }
 
-func (r *reachableBackups) collectsChanges() bool {
+func (r *accessibleBackups) collectsChanges() bool {
 	return r.deployment != nil && r.deployment.EffectiveBackup().Collects()
 }
 
-// offerLater returns an error that names the cluster's next backup before a change, if that change had the content which
-// a revision has brought. The cluster may have skipped that number.
-func (r *reachableBackups) offerLater(view storage.Reader, number uint64) error {
-	later := slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return b.Before <= number || !b.IsBefore(r.deployment, b.Before) })
+// suggestLaterBackup is called if there is no backup "before-N" for the given revision number. The cluster may have
+// skipped that revision, and got the same content with a later one. In that case suggestLaterBackup returns an error
+// that names the backup before the later revision.
+func (r *accessibleBackups) suggestLaterBackup(view storage.Reader, number uint64) error {
+	later := slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return b.Before <= number || !b.IsBeforeRevision(r.deployment, b.Before) })
 	if len(later) == 0 {
 		return nil
 	}
@@ -343,7 +357,8 @@ func (r *reachableBackups) offerLater(view storage.Reader, number uint64) error 
 	return err
 }
 
-// refuseNewMember returns an error if a deployment came to its group with a revision, or after it.
+// refuseNewMember returns an error if the deployment joined its group with the given revision or later, and so has no
+// backup from before that revision.
 func refuseNewMember(view storage.Reader, d *model.Deployment, number uint64) error {
 	if d.Group() == "" {
 		return nil
@@ -355,7 +370,8 @@ func refuseNewMember(view storage.Reader, d *model.Deployment, number uint64) er
 	members, err := storage.DecodeGroup(view, d.PackageName, d.Group())
 	for i := 0; i < len(members) && err == nil; i++ {
 		var theirs model.Revision
-		// A group keeps a number for all its members, or for none.
+		// A group's revision is kept for all of its members or for none. So if another member has the previous
+		// revision, this deployment was not a member then.
 		if theirs, _, err = storage.DecodeRevision(view, members[i].Key, number-1); theirs.Group.Name == d.Group() {
 			return model.Errorf(model.CodeNotFound, "deployment %q was no part of group %s before revision %d, so it has no backup before-%[3]d; leave it out", d.Key, d.Group(), number)
 		}
@@ -363,38 +379,39 @@ func refuseNewMember(view storage.Reader, d *model.Deployment, number uint64) er
 	return err
 }
 
-// latest returns the latest of the deployment's own backups, and warns of those that a user might expect instead.
-func (r *reachableBackups) latest(rq web.Request, own []backup.Backup) (backup.Backup, error) {
-	if others := max(r.namesakes, len(r.ofCluster())-len(own)); others > 0 {
+// latest returns the latest of the deployment's own backups. It warns about skipped backups that a user might have
+// expected instead.
+func (r *accessibleBackups) latest(rq web.Request, own []backup.Backup) (backup.Backup, error) {
+	if others := max(r.ofEarlierProject, len(r.ofCluster())-len(own)); others > 0 {
 		rq.Warn(fmt.Sprintf("latest passes over %s that another project, or an earlier one with this name, has made; an admin can name one by its id", model.Counted(others, "backup")))
 	}
 	if own[0].Replaced {
 		rq.Warn("latest passes over backup " + own[0].ID + ", which has the objects that a restore replaced; to undo that restore, name it by its id")
 	}
 	own = slices.DeleteFunc(own, func(b backup.Backup) bool { return b.Replaced })
-	if len(own) > 1 && own[0].OnlyDecides() && own[1].IsOpenLoss() { // no schedule and no user has asked for it
+	if len(own) > 1 && own[0].IsOnlyForLossCheck() && own[1].IsOpenLoss() { // no schedule and no user has asked for it
 		own = own[1:]
 	}
-	if warning := backup.PassedOver(own); warning != "" {
+	if warning := backup.FutureBackupWarning(own); warning != "" {
 		rq.Warn(warning)
 	}
 	latest, err := backup.Latest(own)
 	if err == nil && r.toRestore && r.deployment != nil {
-		err = viewAll(rq, func(view storage.Reader) error { return r.refuseEmptied(view, own) })
+		err = viewAllProjects(rq, func(view storage.Reader) error { return r.refuseEmptied(view, own) })
 	}
 	return latest, err
 }
 
-// refuseEmptied keeps a restore from the latest backup if that was made after its volume had lost its files. Counts can't
-// tell, because publications may bring all ids back.
-func (r *reachableBackups) refuseEmptied(view storage.Reader, own []backup.Backup) error {
+// refuseEmptied refuses to restore "latest" if the latest backup was made after the site's volume lost its files.
+// Comparing the numbers of objects would not detect this, because publications may bring all ids back.
+func (r *accessibleBackups) refuseEmptied(view storage.Reader, own []backup.Backup) error {
 	refuse := func(id, other string) error {
 		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id%s",
 			id, own[0].ID, other).Because(model.ReasonObjectBackupPinned)
 	}
 	list := make([]model.ObjectBackup, len(own))
 	for i, b := range own {
-		if i > 0 && b.PrecedesLoss() && !backup.Supersedes(r.restore, b.ID) {
+		if i > 0 && b.PrecedesLoss() && !backup.IsSupersededByRestore(r.restore, b.ID) {
 			return refuse(b.ID, ", or keep both with "+model.MendCommand(r.key, b.Cluster))
 		}
 		list[i] = b.ObjectBackup
@@ -408,20 +425,20 @@ func (r *reachableBackups) refuseEmptied(view storage.Reader, own []backup.Backu
 	})
 }
 
-// ExportBackup streams the export in a backup.
-func (room *Room) ExportBackup(rq web.Request, key string) error {
+// ExportBackup streams the objects of a backup, in the format of an export.
+func (room *Handlers) ExportBackup(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err != nil {
 		return err
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	r, leave, err := room.reachBackups(ctx, rq, key, id)
+	r, leave, err := room.findBackups(ctx, rq, key, id)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	r.allowed = web.Allowed(rq)
+	r.allowed = web.AllowedMistakes(rq)
 	b, err := r.choose(ctx, rq, id)
 	if err := cmp.Or(rq.CheckSpelling(), err); err != nil {
 		return err
@@ -429,16 +446,16 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 	if err := r.refuseOtherSite(rq, b, id); err != nil {
 		return err
 	}
-	rq.IsAbout(key + "/" + b.ID)
-	export, err := rq.Node.ObjectBackups.Check(ctx, b)
+	rq.SetAuditName(key + "/" + b.ID)
+	export, err := rq.Node.ObjectBackups.VerifyAndOpen(ctx, b)
 	if err != nil {
 		return err
 	}
-	rq.CountObjects(b.Objects)
+	rq.SetAuditObjectCount(b.Objects)
 	rq.Ctx.Response.Header.Set(model.HeaderBackup, b.ID)
 	rq.Ctx.Response.Header.SetLastModified(b.CreatedAt)
-	body, allowed, owner := startExport(rq, &grids.LargeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
-	err = export(ctx, guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
+	body, allowed, owner := startExport(rq, &grids.LargeObjectPermit{}, cancel), rq.Authorization(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
+	err = export(ctx, guardedWriter{body, func() error { return rq.AuthorizeForDeployment(ctx, &allowed, owner) }})
 	body.finish(err == nil)
 	return err
 }

@@ -30,17 +30,17 @@ const (
 	GatewayPath = "/api/gateway/"
 	// GatewayRoute matches any path below GatewayPath.
 	GatewayRoute = GatewayPath + "{path:*}"
-	// gatewayConnect is the timeout for connecting to the gateway.
-	gatewayConnect = 10 * time.Second
-	// gatewayHeld limits the total size of the request bodies that wait for the gateway.
-	gatewayHeld = 128 << 20
-	// eventPatience is how long an event stream may be idle.
-	eventPatience = 10 * time.Minute
-	// passedBy is the name that this server gives itself in forwarded requests.
-	passedBy = "oprc-pm"
+	// gatewayConnectTimeout is the timeout for connecting to the gateway.
+	gatewayConnectTimeout = 10 * time.Second
+	// maxGatewayPendingBytes limits the total size of the request bodies that wait for the gateway.
+	maxGatewayPendingBytes = 128 << 20
+	// eventStreamIdleTimeout is how long an event stream may be idle.
+	eventStreamIdleTimeout = 10 * time.Minute
+	// viaName is the name that this server gives itself in the Via header of forwarded requests.
+	viaName = "oprc-pm"
 )
 
-// gateway forwards requests.
+// gateway is a reverse proxy to the platform's gateway.
 type gateway struct {
 	config.Gateway
 	transport *http.Transport
@@ -57,8 +57,8 @@ func newGateway(cfg config.Gateway) *gateway {
 		return nil
 	}
 	return &gateway{Gateway: cfg, transport: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: gatewayConnect, KeepAlive: time.Minute}).DialContext,
-		TLSHandshakeTimeout: gatewayConnect,
+		DialContext:         (&net.Dialer{Timeout: gatewayConnectTimeout, KeepAlive: time.Minute}).DialContext,
+		TLSHandshakeTimeout: gatewayConnectTimeout,
 		MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true,
@@ -72,15 +72,15 @@ func (g *gateway) close() {
 	}
 }
 
-// notPassed lists the headers that are not forwarded: hop-by-hop headers (RFC 9110, 7.6.1), and
+// unforwardedHeaders lists the headers that are not forwarded: hop-by-hop headers (RFC 9110, 7.6.1), and
 // those that concern only the client and this server.
-var notPassed = []string{
+var unforwardedHeaders = []string{
 	"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
 	"Host", "Content-Length", "Expect", "Cookie", "Set-Cookie", "X-Request-Id", web.HeaderProject,
 }
 
-// Gateway forwards a request to the gateway.
-func (room *Room) Gateway(rq web.Request) error {
+// ProxyToGateway forwards a request to the gateway.
+func (room *Handlers) ProxyToGateway(rq web.Request) error {
 	g := room.gateway
 	if g == nil {
 		return model.Errorf(model.CodeUnavailable, "this node has no gateway configured: set gateway.url (GATEWAY_URL)")
@@ -89,11 +89,11 @@ func (room *Room) Gateway(rq web.Request) error {
 	if len(header.Peek(fasthttp.HeaderUpgrade)) > 0 {
 		return model.Errorf(web.CodeNotImplemented, "WebSockets are not forwarded to the gateway: connect to it directly")
 	}
-	if strings.Contains(string(header.Peek(fasthttp.HeaderVia)), passedBy) {
+	if strings.Contains(string(header.Peek(fasthttp.HeaderVia)), viaName) {
 		return model.Errorf(model.CodeFailedPrecondition, "the setting gateway.url leads back to this control plane")
 	}
 	for name := range rq.Ctx.QueryArgs().All() {
-		rq.Asked.Note(string(name)) // the gateway interprets it
+		rq.KnownParameters.Add(string(name)) // the gateway interprets it
 	}
 	target, err := room.gatewayTarget(rq)
 	if err != nil {
@@ -102,20 +102,22 @@ func (room *Room) Gateway(rq web.Request) error {
 	// Take ownership of the body, because the transport may read it after the handler returns.
 	body := rq.Ctx.Request.SwapBody(nil)
 	defer g.held.Add(-int64(len(body)))
-	if g.held.Add(int64(len(body))) > gatewayHeld {
+	if g.held.Add(int64(len(body))) > maxGatewayPendingBytes {
 		return model.Errorf(model.CodeUnavailable, "too much is being sent to the gateway; try again")
 	}
 	ctx, cancel := context.WithCancelCause(rq.Node.Base)
-	silence := newSilence(g.Timeout, cancel)
+	silence := newIdleTimer(g.Timeout, cancel)
 	request, err := http.NewRequestWithContext(ctx, string(header.Method()), target, nil)
 	if err != nil {
 		silence.end()
 		return web.InvalidField("path", "the path cannot be forwarded: %s", web.Printable([]byte(err.Error())))
 	}
-	passHeaders(rq, request.Header)
+	forwardHeaders(rq, request.Header)
 	if len(body) > 0 {
 		request.ContentLength = int64(len(body))
-		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(touched{bytes.NewReader(body), silence}), nil }
+		request.GetBody = func() (io.ReadCloser, error) {
+			return io.NopCloser(activityReader{bytes.NewReader(body), silence}), nil
+		}
 		request.Body, _ = request.GetBody()
 	}
 	response, err := g.transport.RoundTrip(request)
@@ -123,11 +125,11 @@ func (room *Room) Gateway(rq web.Request) error {
 		silence.end()
 		return room.gatewayFailed(ctx, rq, err)
 	}
-	return answerPassed(rq, response, silence)
+	return relayResponse(rq, response, silence)
 }
 
 // gatewayTarget returns the URL to forward the request to. The path keeps its escapes.
-func (room *Room) gatewayTarget(rq web.Request) (string, error) {
+func (room *Handlers) gatewayTarget(rq web.Request) (string, error) {
 	path := strings.TrimPrefix(string(rq.Ctx.URI().PathOriginal()), GatewayPath)
 	for segment := range strings.SplitSeq(path, "/") {
 		if plain, ok := web.UnescapeSegment(segment); !ok || plain == "." || plain == ".." {
@@ -153,13 +155,13 @@ func (room *Room) gatewayTarget(rq web.Request) (string, error) {
 	return target, nil
 }
 
-// passHeaders copies the headers meant for the gateway. It leaves out credentials for this node.
-func passHeaders(rq web.Request, to http.Header) {
+// forwardHeaders copies the headers meant for the gateway. It leaves out credentials for this node.
+func forwardHeaders(rq web.Request, to http.Header) {
 	from := &rq.Ctx.Request.Header
 	named := strings.Split(string(from.Peek(fasthttp.HeaderConnection)), ",")
 	for key, value := range from.All() {
 		name := http.CanonicalHeaderKey(string(key))
-		if slices.Contains(notPassed, name) || slices.ContainsFunc(named, func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), name) }) {
+		if slices.Contains(unforwardedHeaders, name) || slices.ContainsFunc(named, func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), name) }) {
 			continue
 		}
 		if name == fasthttp.HeaderAuthorization && isOurs(rq, value) {
@@ -167,7 +169,7 @@ func passHeaders(rq web.Request, to http.Header) {
 		}
 		to.Add(name, string(value))
 	}
-	to.Add(fasthttp.HeaderVia, "1.1 "+passedBy)
+	to.Add(fasthttp.HeaderVia, "1.1 "+viaName)
 	to.Set("X-Request-Id", rq.ID())
 	if len(from.UserAgent()) == 0 {
 		to.Set(fasthttp.HeaderUserAgent, "") // otherwise net/http sends its own name
@@ -188,7 +190,7 @@ func isOurs(rq web.Request, credentials []byte) bool {
 }
 
 // gatewayFailed returns an error that explains why the gateway did not respond.
-func (room *Room) gatewayFailed(ctx context.Context, rq web.Request, err error) error {
+func (room *Handlers) gatewayFailed(ctx context.Context, rq web.Request, err error) error {
 	reason := "it cannot be reached"
 	if errors.Is(context.Cause(ctx), errSilent) {
 		reason = "it did not answer within " + room.gateway.Timeout.String()
@@ -197,12 +199,12 @@ func (room *Room) gatewayFailed(ctx context.Context, rq web.Request, err error) 
 	return &model.Error{Code: model.CodeUnavailable, Message: "the gateway does not answer: " + reason, Err: err}
 }
 
-// answerPassed relays the gateway's response.
-func answerPassed(rq web.Request, response *http.Response, silence *silence) error {
+// relayResponse relays the gateway's response.
+func relayResponse(rq web.Request, response *http.Response, silence *idleTimer) error {
 	out := &rq.Ctx.Response.Header
 	named := strings.Split(response.Header.Get("Connection"), ",")
 	for name, values := range response.Header {
-		if slices.Contains(notPassed, name) || strings.HasPrefix(name, "Access-Control-") || slices.ContainsFunc(named, func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), name) }) {
+		if slices.Contains(unforwardedHeaders, name) || strings.HasPrefix(name, "Access-Control-") || slices.ContainsFunc(named, func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), name) }) {
 			continue
 		}
 		out.Del(name)
@@ -220,10 +222,10 @@ func answerPassed(rq web.Request, response *http.Response, silence *silence) err
 	out.SetCanonical(web.HeaderNoSniff, web.ValueNoSniff)
 	rq.Ctx.SetStatusCode(response.StatusCode)
 	if strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
-		silence.limit.Store(int64(eventPatience))
+		silence.limit.Store(int64(eventStreamIdleTimeout))
 	}
 	silence.touch()
-	stream := &passedStream{body: response.Body, silence: silence, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, base: rq.Node.Base, allowed: rq.Standing()}
+	stream := &relayedStream{body: response.Body, idle: silence, conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, base: rq.Node.Base, allowed: rq.Authorization()}
 	switch {
 	case rq.Ctx.IsGet() && rq.Node.Config.Legacy && response.StatusCode == http.StatusOK && strings.HasSuffix(response.Request.URL.Path, "/objects"):
 		return answerObjects(rq, stream)
@@ -236,67 +238,67 @@ func answerPassed(rq web.Request, response *http.Response, silence *silence) err
 
 var errSilent = errors.New("the gateway is silent")
 
-// silence cancels a request when no data has moved for some time.
-type silence struct {
-	// limit is a time.Duration.
+// idleTimer cancels a request when no data has moved for some time.
+type idleTimer struct {
+	// limit is the idle timeout, as a time.Duration.
 	limit  atomic.Int64
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
 }
 
-func newSilence(limit time.Duration, cancel context.CancelCauseFunc) *silence {
-	s := &silence{timer: time.AfterFunc(limit, func() { cancel(errSilent) }), cancel: cancel}
+func newIdleTimer(limit time.Duration, cancel context.CancelCauseFunc) *idleTimer {
+	s := &idleTimer{timer: time.AfterFunc(limit, func() { cancel(errSilent) }), cancel: cancel}
 	s.limit.Store(int64(limit))
 	return s
 }
 
-func (s *silence) touch() { s.timer.Reset(time.Duration(s.limit.Load())) }
+func (s *idleTimer) touch() { s.timer.Reset(time.Duration(s.limit.Load())) }
 
-func (s *silence) end() {
+func (s *idleTimer) end() {
 	s.timer.Stop()
 	s.cancel(nil)
 }
 
-// passedStream is a response body that is being relayed.
-type passedStream struct {
-	body     io.ReadCloser
-	silence  *silence
-	conn     net.Conn
-	patience time.Duration
+// relayedStream is a response body that is being relayed.
+type relayedStream struct {
+	body         io.ReadCloser
+	idle         *idleTimer
+	conn         net.Conn
+	writeTimeout time.Duration
 	// allowed rechecks the client's rights, because an event stream may last for days. base is
 	// canceled when the server stops.
-	allowed web.Standing
+	allowed web.Authorization
 	base    context.Context
 }
 
-// Read implements io.Reader. Each piece gets the write timeout of a whole response. Once the
-// client's right is revoked, it gets no more pieces.
-func (p *passedStream) Read(into []byte) (int, error) {
+// Read implements io.Reader. It renews the connection's write deadline for each chunk. It fails once the client's right
+// has been revoked.
+func (p *relayedStream) Read(into []byte) (int, error) {
 	n, err := p.body.Read(into)
-	p.silence.touch()
+	p.idle.touch()
 	if denied := p.allowed.Check(p.base); denied != nil {
 		return 0, denied
 	}
-	if derr := p.conn.SetWriteDeadline(time.Now().Add(p.patience)); derr != nil {
+	if derr := p.conn.SetWriteDeadline(time.Now().Add(p.writeTimeout)); derr != nil {
 		return n, derr
 	}
 	return n, err
 }
 
 // Close implements io.Closer.
-func (p *passedStream) Close() error {
-	p.silence.end()
+func (p *relayedStream) Close() error {
+	p.idle.end()
 	return p.body.Close()
 }
 
-// touched is a reader whose progress counts as activity.
-type touched struct {
+// activityReader is a reader that resets an idle timer on each read.
+type activityReader struct {
 	io.Reader
-	silence *silence
+	idle *idleTimer
 }
 
 // Read implements io.Reader.
-func (t touched) Read(into []byte) (int, error) {
-	t.silence.touch()
+func (t activityReader) Read(into []byte) (int, error) {
+	t.idle.touch()
 	return t.Reader.Read(into)
 }

@@ -12,21 +12,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file is the way from a deployment to the data grid that serves it.
+// This file finds the data grids that serve a deployment, and limits the concurrent requests to them.
 
-// gridLimits limit the concurrent requests of one kind to data grids through one node. A request
-// beyond them is refused at once, so a class that hangs holds only its own slots (I8, I10).
+// gridLimits limits the concurrent requests of one kind that one node sends to data grids. A request beyond the limits
+// is refused at once, so a class that hangs holds only its own slots (I8, I10).
 type gridLimits struct {
 	PerDeployment, perProject, perNode int
-	// what names the requests, and advice tells a refused caller what to do.
+	// what names this kind of request in the error message, and advice tells a refused caller what to do.
 	what, advice string
 }
 
-// Each kind has its own slots, so that exports delay no call, and an import no listing. A read can
-// hold 13 MiB and an export 30 MiB, so all of them fit into half of the 2 GiB that the chart gives a node.
+// Each kind of request has its own slots, so that exports do not delay method calls, and imports do not delay listings.
+// A read can hold 13 MiB and an export 30 MiB, so all requests together fit into half of the 2 GiB that the Helm chart
+// gives a node.
 var (
-	callLimits     = gridLimits{8, 64, 128, "calls", "try again, or send them to the platform's gateway"}
-	readLimits     = gridLimits{8, 16, 32, "listings and reads of objects", "try again"}
+	callLimits = gridLimits{8, 64, 128, "calls", "try again, or send them to the platform's gateway"}
+	readLimits = gridLimits{8, 16, 32, "listings and reads of objects", "try again"}
+	// TransferLimits limits the concurrent exports and imports of objects.
 	TransferLimits = gridLimits{4, 8, 16, "exports and imports", "try again when one has ended"}
 )
 
@@ -46,7 +48,8 @@ func (s *gridSlots) taken() int {
 	return s.all
 }
 
-// take takes a slot. If it succeeds, leave must be called.
+// take reserves a slot for a request to deployment key, or returns an error if a limit is reached. If it succeeds,
+// leave must be called to release the slot.
 func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,12 +80,12 @@ func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 	}, nil
 }
 
-// reachGrid finds the data grid of the deployment in the path, if the caller is a developer in its
-// project. cluster may be "" if there is only one. If it succeeds, leave must be called. Before a
-// collection is used, plans.CheckCollections must accept it.
-func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
+// findGrid finds the data grid of the deployment in the request path, if the caller is a developer in its project.
+// cluster may be "" if the deployment runs in only one cluster. If findGrid succeeds, leave must be called to release
+// the request's slot. Before a collection is used, plans.CheckCollections must accept it.
+func (room *Handlers) findGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
 	var units []model.UnitStatus
-	if g.Deployment, units, err = rq.DeveloperDeploymentIn(cluster); err != nil {
+	if g.Deployment, units, err = rq.AuthorizedDeploymentInCluster(cluster); err != nil {
 		return g, nil, err
 	}
 	if err = grids.RequireSite(&g.Deployment, cluster); err != nil {
@@ -92,8 +95,9 @@ func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string)
 		return g, nil, err
 	}
 	if !grids.HasRun(g.Unit) {
-		// The dispatcher would replace this data grid without asking, with all that was written to it.
-		return g, nil, g.Explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.Unit.Cluster))
+		// The unit has never run, so the dispatcher may replace its data grid without asking, and everything written to
+		// it would be lost.
+		return g, nil, g.ExplainNotReady(model.GridNotReady("the deployment does not run in cluster %s yet", g.Unit.Cluster))
 	}
 	if leave, err = room.callSlots.take(cmp.Or(g.Deployment.Project, model.DefaultProject), slotOf(&g.Deployment, cluster)); err != nil {
 		rq.Node.Counters.Throttled.Inc()
@@ -101,13 +105,13 @@ func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string)
 	}
 	if g.RunningGrid, err = rq.Node.Kubernetes.RunningGrid(ctx, g.Unit); err != nil {
 		leave()
-		return g, nil, g.Explain(err)
+		return g, nil, g.ExplainNotReady(err)
 	}
 	return g, leave, nil
 }
 
-// slotOf returns the name under which a call is counted. Each site counts by itself, so that sites that hang keep no
-// call from the others.
+// slotOf returns the key under which a call counts against the limit per deployment. Each site has its own key, so that
+// sites that hang do not block calls to the other sites.
 func slotOf(d *model.Deployment, cluster string) string {
 	if d.SiteSelection != "" {
 		return d.Key + " in " + cluster
@@ -126,27 +130,27 @@ func checkPartition(g *grids.Grid, c model.GridCollection, partition uint32) err
 	return nil
 }
 
-// noPartition is the error for a partition beyond those of a collection.
+// noPartition returns the error for a partition number that the collection does not have.
 func noPartition(collection string, partitions, asked uint32) error {
 	return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", asked, collection, model.Counted(int(partitions), "partition"))
 }
 
-// reachShards finds the data grids of the deployment in the path, if the caller is a developer in its
-// project. Before a collection is used, plans.CheckCollections must accept it.
-func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
-	d, units, err := rq.DeveloperDeployment()
+// findGrids finds the data grids of the deployment in the request path, if the caller is a developer in its project.
+// Before a collection is used, plans.CheckCollections must accept it.
+func (room *Handlers) findGrids(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
+	d, units, err := rq.AuthorizedDeployment()
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
 	if err != nil {
 		return nil, err
 	}
-	return room.reachUnits(ctx, rq, slots, d, units, cluster, toWrite)
+	return room.findGridsOfUnits(ctx, rq, slots, d, units, cluster, toWrite)
 }
 
-// reachUnits is reachShards for the results of Request.DeveloperDeployment.
-func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*grids.Map, error) {
-	rq.ActsOn(cmp.Or(cluster, onlyCluster(units)))
-	target := grids.Target{Deployment: d, Units: units, Cluster: cluster, ToWrite: toWrite, Transfer: slots == &room.transferSlots}
-	return room.grids.Reach(ctx, target, func(project string) (leave func(), err error) {
+// findGridsOfUnits is like findGrids, for a deployment and units that were already read and authorized.
+func (room *Handlers) findGridsOfUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*grids.Map, error) {
+	rq.SetAuditCluster(cmp.Or(cluster, onlyCluster(units)))
+	target := grids.Target{Deployment: d, Units: units, Cluster: cluster, ForWriting: toWrite, IsTransfer: slots == &room.transferSlots}
+	return room.grids.FindGrids(ctx, target, func(project string) (leave func(), err error) {
 		if leave, err = slots.take(project, d.Key); err != nil {
 			rq.Node.Counters.Throttled.Inc()
 		}
@@ -162,7 +166,7 @@ func onlyCluster(units []model.UnitStatus) string {
 	return ""
 }
 
-// findCollection returns the collection with a name; "" means the first.
+// findCollection returns the collection with the given name. An empty name selects the first collection.
 func findCollection(m *grids.Map, name string) (model.ObjectCollection, error) {
 	for _, c := range m.Collections {
 		if c.Name == name || name == "" {

@@ -17,27 +17,27 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Invoke runs a method of a deployment. This node calls the data grid itself, without the
-// leader, and only once.
-func (room *Room) Invoke(rq web.Request) error {
+// Invoke runs a method of a deployment. This node calls the data grid itself, without involving the leader, and never
+// retries the call.
+func (room *Handlers) Invoke(rq web.Request) error {
 	call, err := readCall(rq)
 	if err != nil {
 		return err
 	}
-	ctx := rq.Deadline(model.MaxCallTime)
+	ctx := rq.TimeoutContext(model.MaxCallTime)
 	defer ctx.Release()
-	g, leave, err := room.reachGrid(ctx, rq, call.Cluster)
+	g, leave, err := room.findGrid(ctx, rq, call.Cluster)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
 	if err != nil {
 		return err
 	}
 	defer leave()
-	rq.ActsOn(g.Unit.Cluster)
+	rq.SetAuditCluster(g.Unit.Cluster)
 	collection := g.Collections[0]
 	if err := plans.CheckCollections(rq, &g.Deployment, collection.Name); err != nil {
 		return err
 	}
-	if err := fitCall(rq, &g, collection, &call); err != nil {
+	if err := validateCall(rq, &g, collection, &call); err != nil {
 		return err
 	}
 	if err := keepFromResending(rq); err != nil {
@@ -45,15 +45,16 @@ func (room *Room) Invoke(rq web.Request) error {
 	}
 	result, err := rq.Node.Kubernetes.Invoke(ctx, g.RunningGrid, collection.Name, call)
 	if err != nil {
-		return g.Explain(err)
+		return g.ExplainNotReady(err)
 	}
 	answerPayload(rq, result)
 	return nil
 }
 
-// keepFromResending sends a browser an interim response. If a connection ends before the first byte
-// of a response, a browser sends even a POST again, and a page can't prevent that. A proxy gets no
-// interim response: it answers by itself if this node dies, and some take it for the final one.
+// keepFromResending sends a browser "100 Continue", so that the browser does not repeat the call. If a connection ends
+// before the first byte of a response, a browser sends even a POST again, and a page can't prevent that. A proxy gets
+// no interim response: it sends its own response if this node dies, and some proxies mistake an interim response for
+// the final one.
 func keepFromResending(rq web.Request) error {
 	h := &rq.Ctx.Request.Header
 	has := func(name string) bool { return len(h.Peek(name)) > 0 }
@@ -71,8 +72,8 @@ func keepFromResending(rq web.Request) error {
 	return nil
 }
 
-// readCall reads a call from the request, and names it in the audit log. The payload is the body,
-// whatever its type.
+// readCall reads a method call from the request, and notes it for the audit log. The payload is the request body,
+// whatever its content type.
 func readCall(rq web.Request) (call model.Call, err error) {
 	key, err := rq.PathParam("key")
 	if err != nil {
@@ -89,7 +90,7 @@ func readCall(rq web.Request) (call model.Call, err error) {
 			return call, web.InvalidField("object", "%v", err)
 		}
 	}
-	rq.IsAbout(strings.TrimSpace(key + " " + call.Method + " " + call.Object))
+	rq.SetAuditName(strings.TrimSpace(key + " " + call.Method + " " + call.Object))
 	if call.Cluster, err = rq.QueryName("cluster"); err != nil {
 		return call, err
 	}
@@ -104,9 +105,9 @@ func readCall(rq web.Request) (call model.Call, err error) {
 	return call, rq.CheckSpelling()
 }
 
-// fitCall checks a call against the data grid, which would report an unknown method as a module that
-// is not loaded.
-func fitCall(rq web.Request, g *grids.Grid, c model.GridCollection, call *model.Call) error {
+// validateCall checks a call against the methods and partitions of the data grid. The data grid itself would misreport
+// an unknown method as a module that is not loaded.
+func validateCall(rq web.Request, g *grids.Grid, c model.GridCollection, call *model.Call) error {
 	if _, known := c.Methods[call.Method]; !known {
 		return model.Errorf(model.CodeNotFound, "the class that runs has no method %q; it has %s", call.Method, cmp.Or(strings.Join(methodsOf(rq, g, c), ", "), "none"))
 	}
@@ -120,8 +121,8 @@ func fitCall(rq web.Request, g *grids.Grid, c model.GridCollection, call *model.
 // each function, if the class has bindings.
 func methodsOf(rq web.Request, g *grids.Grid, c model.GridCollection) []string {
 	var revision model.Revision
-	// On an error, the list only gets longer.
-	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+	// The error can be ignored: without the revision, the CRM's extra routes just stay in the list.
+	_, _ = rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		revision, _, err = storage.DecodeRevision(r, g.Deployment.Key, g.Unit.Revision)
 		return err
 	})
@@ -130,18 +131,19 @@ func methodsOf(rq web.Request, g *grids.Grid, c model.GridCollection) []string {
 	})
 }
 
-// NeverAPage is the content security policy of a response that holds what users wrote.
-const NeverAPage = "default-src 'none'; sandbox"
+// SandboxCSP is the Content-Security-Policy for responses with user-supplied content. It keeps a browser from running
+// that content as a page of our origin.
+const SandboxCSP = "default-src 'none'; sandbox"
 
 // answerPayload responds with the payload of a method, unchanged. It comes from our origin, so a
 // browser must never show it as a page.
 func answerPayload(rq web.Request, result model.CallResult) {
 	h := &rq.Ctx.Response.Header
 	h.Set(model.HeaderCallStatus, string(result.Status))
-	h.Set(fasthttp.HeaderContentSecurityPolicy, NeverAPage)
+	h.Set(fasthttp.HeaderContentSecurityPolicy, SandboxCSP)
 	h.SetContentType("application/octet-stream")
 	if json.Valid(result.Payload) {
-		h.SetContentType(web.ContentJSON)
+		h.SetContentType(web.ContentTypeJSON)
 	}
 	if result.Status != model.CallOkay {
 		h.SetStatusCode(fasthttp.StatusUnprocessableEntity)

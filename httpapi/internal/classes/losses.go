@@ -12,27 +12,28 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// planMend returns the record of a new mend, with the losses that are open now. The record has ended if there is nothing
-// to mend. It asks no cluster.
-func (room *Room) planMend(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
-	r, leave, err := room.reachBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
+// planRecovery returns the record of a new recovery, which imports the objects that a site has lost. The record lists
+// the site's open losses, which are backups with objects that the site lacks. If there is nothing to recover, the
+// record is already marked as done. planRecovery does not contact the cluster.
+func (room *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
+	r, leave, err := room.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
 	if err != nil {
 		return record, err
 	}
 	defer leave()
-	if err := viewAll(rq, func(view storage.Reader) (err error) {
-		record, err = records.NewMend(view, d, unit.Cluster)
+	if err := viewAllProjects(rq, func(view storage.Reader) (err error) {
+		record, err = records.NewRecovery(view, d, unit.Cluster)
 		return err
 	}); err != nil {
 		return record, err
 	}
 	for _, b := range r.openLosses(unit.Cluster) {
-		record.Losses = append(record.Losses, records.Described(b))
+		record.Losses = append(record.Losses, records.RedactBackup(b))
 	}
 	switch {
 	case len(record.Losses) > 0, unit.StartedEmpty && d.EffectiveBackup() != nil: // the leader has yet to decide the latter
-	case r.unlisted != nil:
-		return record, r.unlisted
+	case r.listErr != nil:
+		return record, r.listErr
 	case unit.StartedEmpty:
 		return record, model.Errorf(model.CodeConflict, "the deployment has no field backup, so it is not known what cluster %s has lost; restore a backup that oprc-pm objects backups %s lists",
 			unit.Cluster, shell.Quote(d.Key))
@@ -40,37 +41,39 @@ func (room *Room) planMend(rq web.Request, d *model.Deployment, unit model.UnitS
 		if unit.Phase != model.UnitRunning {
 			rq.Warn("the unit in " + unit.Cluster + " does not run, and a loss is known only once its data grid has started on another volume")
 		}
-		records.Enter(&record, model.RestoreDone, "the site has no open loss")
+		records.SetStep(&record, model.RestoreDone, "the site has no open loss")
 	}
 	return record, nil
 }
 
-// openLosses returns those of a cluster that the deployment's project has, the newest first.
-func (r *reachableBackups) openLosses(cluster string) []backup.Backup {
+// openLosses returns the backups of a cluster that hold objects which the site has lost and not got back, newest first.
+// It considers only the backups of the deployment's project.
+func (r *accessibleBackups) openLosses(cluster string) []backup.Backup {
 	return slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return !b.IsOpenLoss() || b.Cluster != cluster })
 }
 
-// DismissLoss closes a loss, whose objects a user does not want back.
-func (room *Room) DismissLoss(rq web.Request, key string) error {
+// DismissLoss records that the user does not want the lost objects in a backup back. The backup then no longer counts
+// as an open loss of its site.
+func (room *Handlers) DismissLoss(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return err
 	}
-	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, id)
+	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return err
 	}
 	defer leave()
 	at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id && b.Loss != nil })
 	if at < 0 {
-		return cmp.Or(r.unlisted, error(model.Errorf(model.CodeNotFound, "there is no loss with the id %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(key))))
+		return cmp.Or(r.listErr, error(model.Errorf(model.CodeNotFound, "there is no loss with the id %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(key))))
 	}
 	loss := r.all[at]
-	rq.ActsOn(loss.Cluster)
-	rq.IsAbout(key + "/" + id)
+	rq.SetAuditCluster(loss.Cluster)
+	rq.SetAuditName(key + "/" + id)
 	if loss.IsOpenLoss() {
-		err = rq.Node.ObjectBackups.Dismiss(rq.Node.Closing, key, loss)
+		err = rq.Node.ObjectBackups.DismissLoss(rq.Node.Closing, key, loss)
 	}
 	loss.Loss.Closed = true
-	return rq.AnswerResult(records.Described(loss), err)
+	return rq.AnswerResult(records.RedactBackup(loss), err)
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// AnswerMethods responds with the methods of a deployment's class. While a change waits, it
-// adds those that run, and marks those that do not.
-func (room *Room) AnswerMethods(rq web.Request, key string) error {
+// AnswerMethods responds with the methods of a deployment's class. While the rollout of a change is paused before any
+// cluster has it, the list also has the old methods that still run, and marks the new methods that do not run yet.
+func (room *Handlers) AnswerMethods(rq web.Request, key string) error {
 	var d model.Deployment
 	var p model.Package
 	var found bool
@@ -66,14 +66,14 @@ func (room *Room) AnswerMethods(rq web.Request, key string) error {
 	return rq.AnswerValue(answer)
 }
 
-// runningMethods asks the data grid of the first running unit for its methods. known is false if there is
-// none, or if its cluster does not answer soon.
+// runningMethods asks the data grid of the first running unit for its methods. known is false if no unit runs, or if
+// the unit's cluster does not answer soon.
 func runningMethods(rq web.Request, d model.Deployment, units []model.UnitStatus) (methods map[string]model.GridMethod, known bool) {
 	at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning })
 	if at < 0 || rq.Node.Kubernetes == nil {
 		return nil, false
 	}
-	ctx := rq.Deadline(plans.SideLookTime)
+	ctx := rq.TimeoutContext(plans.OptionalQueryTimeout)
 	defer ctx.Release()
 	grid, err := rq.Node.Kubernetes.RunningGrid(ctx, units[at])
 	if err != nil {

@@ -31,18 +31,18 @@ var (
 	errExportShutdown = model.Errorf(model.CodeUnavailable, "this node is shutting down; export again")
 )
 
-// clusterChoice reads the cluster of an export or import.
+// clusterChoice reads the query parameter "cluster", and notes the cluster for the audit log.
 func clusterChoice(rq web.Request) (string, error) {
 	if err := rq.RefuseEmpty("cluster"); err != nil {
 		return "", err
 	}
 	cluster, err := rq.QueryName("cluster")
-	rq.ActsOn(cluster)
+	rq.SetAuditCluster(cluster)
 	return cluster, err
 }
 
-// ExportObjects streams all objects of a deployment, or those with a prefix.
-func (room *Room) ExportObjects(rq web.Request) error {
+// ExportObjects streams all objects of a deployment, or those whose id has the requested prefix.
+func (room *Handlers) ExportObjects(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	prefix, badPrefix := idPrefix(rq)
 	if err := cmp.Or(err, rq.RefuseEmpty("prefix"), badPrefix, rq.CheckSpelling()); err != nil {
@@ -50,7 +50,7 @@ func (room *Room) ExportObjects(rq web.Request) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	m, err := room.reachShards(ctx, rq, &room.transferSlots, cluster, false)
+	m, err := room.findGrids(ctx, rq, &room.transferSlots, cluster, false)
 	if err != nil {
 		return err
 	}
@@ -60,33 +60,34 @@ func (room *Room) ExportObjects(rq web.Request) error {
 	}
 	shards, err := m.OpenAll(ctx, grids.ShardsOf(m.Collections, nil))
 	if err != nil {
-		return m.Cause(ctx, err)
+		return m.ExplainError(ctx, err)
 	}
-	if warning := m.LeftOut(); warning != "" {
+	if warning := m.OmittedClustersWarning(); warning != "" {
 		rq.Warn(warning)
 	}
-	body := startExport(rq, m.Large, cancel)
+	body := startExport(rq, m.LargePermit, cancel)
 	file := objects.NewPrefixWriter(body, m.Deployment.Key, grids.CollectionNames(m.Collections), prefix)
-	allowed := rq.Standing()
-	if err = m.WriteExport(ctx, shards, file, func() error { return rq.StillDeveloper(ctx, &allowed, &m.Deployment) }); err == nil {
+	allowed := rq.Authorization()
+	if err = m.WriteExport(ctx, shards, file, func() error { return rq.AuthorizeForDeployment(ctx, &allowed, &m.Deployment) }); err == nil {
 		err = file.Finish()
 	} else {
-		err = m.Cause(ctx, err)
+		err = m.ExplainError(ctx, err)
 		_ = file.Fail(forClient(rq, err)) // the client may be gone
 	}
-	rq.CountObjects(file.Count())
+	rq.SetAuditObjectCount(file.Count())
 	body.finish(err == nil)
 	return err
 }
 
-// untilShutdown returns the context of a request that may take any time.
+// untilShutdown returns a context without a deadline, which is canceled when the node shuts down.
 func untilShutdown(rq web.Request) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(rq.Node.Base)
 	stop := context.AfterFunc(rq.Node.Closing, func() { cancel(errExportShutdown) })
 	return ctx, func(cause error) { stop(); cancel(cause) }
 }
 
-// forClient returns what the last line of a failed answer may say.
+// forClient returns the form of an error that may be shown in the last line of a streamed response. It hides the
+// details of internal errors.
 func forClient(rq web.Request, err error) error {
 	told := web.AsModelError(err)
 	if told.Code == model.CodeInternal {
@@ -95,29 +96,31 @@ func forClient(rq web.Request, err error) error {
 	return model.Errorf(told.Code, "%s", told.Message)
 }
 
-// exportBody is the body of an export. Only a client that stalls is dropped.
+// exportBody writes the response body of an export. Each chunk has its own write deadline, so only a client that stalls
+// is dropped.
 type exportBody struct {
-	conn     net.Conn
-	patience time.Duration
-	turn     *grids.LargeTurn
-	out      *bufio.Writer
+	conn         net.Conn
+	writeTimeout time.Duration
+	slot         *grids.LargeObjectPermit
+	out          *bufio.Writer
 	// chunks is nil for HTTP/1.0, where the body ends with the connection.
 	chunks   io.WriteCloser
 	watching sync.WaitGroup
 }
 
-// startExport takes over the connection. It calls gone if the client closes it. finish must follow.
-func startExport(rq web.Request, turn *grids.LargeTurn, gone context.CancelCauseFunc) *exportBody {
-	if rq.Node.Audit != nil && !rq.Node.Audit.Intends() {
-		rq.Node.Audit.Note(rq.Record(rq.Route, audit.Intent)) // the node may die before the end
+// startExport hijacks the connection, and starts the response. It calls gone if the client closes the connection. The
+// caller must call finish on the result.
+func startExport(rq web.Request, turn *grids.LargeObjectPermit, gone context.CancelCauseFunc) *exportBody {
+	if rq.Node.Audit != nil && !rq.Node.Audit.RequiresIntent() {
+		rq.Node.Audit.Append(rq.AuditRecord(rq.Route, audit.Intent)) // the node may die before the end
 	}
-	b := &exportBody{conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, turn: turn}
+	b := &exportBody{conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, slot: turn}
 	b.out = bufio.NewWriterSize(b.conn, watch.FlushBytes)
 	web.Hijack(rq.Ctx, func(net.Conn) {}) // the handler writes the answer
 	conns.LimitSendBuffer(b.conn)
 
 	keepPrivate(rq, model.ContentTypeObjects)
-	rq.WarnUnknown("query parameter", rq.UnknownParameters(), func(name string) string { return model.Suggestion(name, rq.Asked.Names) })
+	rq.WarnUnknown("query parameter", rq.UnknownParameters(), func(name string) string { return model.Suggestion(name, rq.KnownParameters.Names) })
 	h := &rq.Ctx.Response.Header
 	h.Set(fasthttp.HeaderContentDisposition, "attachment")
 	h.Set("X-Accel-Buffering", "no")
@@ -126,7 +129,7 @@ func startExport(rq web.Request, turn *grids.LargeTurn, gone context.CancelCause
 		h.SetContentLength(-1)
 		b.chunks = httputil.NewChunkedWriter(b.out)
 	} else {
-		h.SetContentLength(web.IdentityLength)
+		h.SetContentLength(web.ContentLengthUntilClose)
 	}
 	_, _ = b.out.Write(h.Header()) // Flush returns the error
 
@@ -146,7 +149,7 @@ func (b *exportBody) Write(p []byte) (int, error) {
 		to = b.chunks
 	}
 	for piece := range slices.Chunk(p, watch.FlushBytes) {
-		b.conn.SetWriteDeadline(b.turn.Deadline(b.patience))
+		b.conn.SetWriteDeadline(b.slot.Deadline(b.writeTimeout))
 		if _, err := to.Write(piece); err != nil || b.out.Flush() != nil {
 			return 0, errExportUnread
 		}
@@ -154,11 +157,13 @@ func (b *exportBody) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// finish ends the body. One that is not whole breaks off, so that curl and proxies notice it too.
+// finish ends the response body. If whole is false, the body is cut off without its proper end, so that curl and
+// proxies also notice the failure.
 func (b *exportBody) finish(whole bool) {
 	switch {
 	case whole && b.chunks != nil:
-		// The client has the count by now, or notices that it has not.
+		// Errors can be ignored. Either the client has received the last line, with the number of objects, or it
+		// notices that the line is missing.
 		_ = b.chunks.Close()
 		_, _ = b.out.WriteString("\r\n")
 		_ = b.out.Flush()

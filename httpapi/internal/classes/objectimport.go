@@ -17,19 +17,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// MaxBatchBytes limits the body of an import: one line of the greatest length, and its end.
+// MaxBatchBytes limits the body of an import. It allows one line of the maximum length, with its line ending.
 const MaxBatchBytes = model.MaxObjectLineBytes + 2
 
 // shardBatch is the part of a batch that belongs to one shard.
 type shardBatch struct {
 	grids.ShardName
 	objects []model.Object
-	shard   *grids.HeldShard
+	shard   *grids.ShardHandle
 }
 
-// ImportObjects writes a batch of objects. Its body comes as an upload, so that nothing is
-// kept for a caller who is refused.
-func (room *Room) ImportObjects(rq web.Request) error {
+// ImportObjects writes a batch of objects. It reads the body as a stream, after the checks, so that no memory is spent
+// on the body of a refused caller.
+func (room *Handlers) ImportObjects(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	overwrite, _, badSwitch := rq.QueryBool("overwrite")
 	if err := cmp.Or(err, rq.RefuseEmpty("overwrite"), badSwitch, rq.CheckSpelling()); err != nil {
@@ -37,12 +37,12 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	}
 	reaching, cancel := objectsDeadline(rq)
 	defer cancel()
-	m, err := room.reachShards(reaching, rq, &room.transferSlots, cluster, true)
+	m, err := room.findGrids(reaching, rq, &room.transferSlots, cluster, true)
 	if err != nil {
 		return err
 	}
 	defer m.Close()
-	lines, err := readBatch(reaching, rq, m.Large)
+	lines, err := readBatch(reaching, rq, m.LargePermit)
 	if err != nil {
 		return err
 	}
@@ -55,13 +55,13 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	if err := openBatches(ctx, rq, m, batches); err != nil {
 		return err
 	}
-	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.Processes()}
-	if err := apartFromDeliveries(ctx, rq, m, overwrite, func(ctx context.Context) error {
+	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.ProcessHash()}
+	if err := writeAndRedeliver(ctx, rq, m, overwrite, func(ctx context.Context) error {
 		for _, b := range batches {
-			rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
+			rq.SetAuditObjectCount(result.Written + len(b.objects)) // after an error, any of them may be written
 			part, err := b.shard.Import(ctx, b.objects, overwrite)
 			if err != nil {
-				return m.Cause(ctx, err)
+				return m.ExplainError(ctx, err)
 			}
 			result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
 			result.Failed = append(result.Failed, part.Failed...)
@@ -70,27 +70,29 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	}); err != nil {
 		return err
 	}
-	rq.CountObjects(result.Written)
-	if err := cmp.Or(m.Confirm(ctx), confirmStaying(rq, m)); err != nil {
+	rq.SetAuditObjectCount(result.Written)
+	if err := cmp.Or(m.CheckNotRestarted(ctx), checkGridsRemain(rq, m)); err != nil {
 		return err
 	}
 	return rq.AnswerValue(result)
 }
 
-// apartFromDeliveries runs write. If that may replace published values, the sites get their publications again.
-func apartFromDeliveries(ctx context.Context, rq web.Request, m *grids.Map, overwrite bool, write func(context.Context) error) error {
+// writeAndRedeliver runs write. If the write may overwrite published values, it also makes the leader deliver the
+// publications to the affected sites again.
+func writeAndRedeliver(ctx context.Context, rq web.Request, m *grids.Map, overwrite bool, write func(context.Context) error) error {
 	if !overwrite || m.Deployment.VolumeClaim == "" {
 		return write(ctx)
 	}
 	var clusters []string
-	for _, g := range m.Used {
+	for _, g := range m.UsedGrids {
 		clusters = append(clusters, g.Unit.Cluster)
 	}
-	return publications.Overwrite(ctx, rq.Node.Store, m.Deployment.Key, clusters, write)
+	return publications.WithImportLease(ctx, rq.Node.Store, m.Deployment.Key, clusters, write)
 }
 
-// readBatch reads the body. It reads a large one only when the request has its turn.
-func readBatch(ctx context.Context, rq web.Request, turn *grids.LargeTurn) ([]byte, error) {
+// readBatch reads the request body. Before it reads a large body, it waits for one of the node's few slots for large
+// objects.
+func readBatch(ctx context.Context, rq web.Request, turn *grids.LargeObjectPermit) ([]byte, error) {
 	tooLarge := model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes; send fewer objects at a time", MaxBatchBytes)
 	body, size := rq.UploadBody(grids.LargeTransferTimeout)
 	if size > MaxBatchBytes {
@@ -101,7 +103,7 @@ func readBatch(ctx context.Context, rq web.Request, turn *grids.LargeTurn) ([]by
 	if _, err := lines.ReadFrom(io.LimitReader(body, grids.SmallObjectBytes+1)); err != nil || lines.Len() <= grids.SmallObjectBytes {
 		return lines.Bytes(), err
 	}
-	if err := turn.Take(ctx); err != nil {
+	if err := turn.Acquire(ctx); err != nil {
 		return nil, err
 	}
 	lines.Grow(max(int(size)-lines.Len(), 0) + bytes.MinRead)
@@ -114,8 +116,8 @@ func readBatch(ctx context.Context, rq web.Request, turn *grids.LargeTurn) ([]by
 	return lines.Bytes(), nil
 }
 
-// splitBatch checks all lines of a batch, and groups the objects by shard. A short batch can be
-// large in memory, so it may need the turn too.
+// splitBatch validates all lines of a batch, and groups the objects by shard. A short batch can be large once it is
+// decoded, so splitBatch may also have to wait for a slot for large objects.
 func splitBatch(ctx context.Context, m *grids.Map, lines []byte) ([]*shardBatch, error) {
 	type place struct {
 		grids.ShardName
@@ -128,7 +130,7 @@ func splitBatch(ctx context.Context, m *grids.Map, lines []byte) ([]*shardBatch,
 			continue
 		}
 		if size+model.EstimateObjectSize(line) > grids.SmallObjectBytes {
-			if err := m.Large.Take(ctx); err != nil {
+			if err := m.LargePermit.Acquire(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -171,7 +173,8 @@ func parseObject(m *grids.Map, line []byte) (o model.Object, _ error) {
 	return o, err
 }
 
-// openBatches opens the shards of all batches, if the caller may write there and the objects will stay.
+// openBatches opens the shards of all batches. It fails if the caller may not write to their collections, or if their
+// data grids are about to be removed.
 func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*shardBatch) error {
 	names := make([]string, len(batches))
 	for i, b := range batches {
@@ -182,16 +185,16 @@ func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*s
 	}
 	for _, b := range batches {
 		var err error
-		if b.shard, err = m.Hold(ctx, b.ShardName); err != nil {
+		if b.shard, err = m.OpenPreferred(ctx, b.ShardName); err != nil {
 			return err
 		}
 	}
-	return confirmStaying(rq, m)
+	return checkGridsRemain(rq, m)
 }
 
-// confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
-// may end them without asking. Their objects would be lost in silence.
-func confirmStaying(rq web.Request, m *grids.Map) error {
+// checkGridsRemain reads the deployment again, and refuses an import if the dispatcher may remove one of its data grids
+// without asking. The imported objects would be lost silently.
+func checkGridsRemain(rq web.Request, m *grids.Map) error {
 	subject, err := web.Query(rq, func(r storage.Reader) (plans.Subject, error) { return plans.ReadSubject(r, m.Deployment.Key) })
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
 	if err != nil {
@@ -200,8 +203,8 @@ func confirmStaying(rq web.Request, m *grids.Map) error {
 	if subject.Deployment.DeletionRequestedAt != nil {
 		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
 	}
-	serving, ending := grids.ServingUnits(subject.Have), endingUnits(rq.Node, subject)
-	for _, g := range m.Used {
+	serving, ending := grids.ServingUnits(subject.RecordedUnits), endingUnits(rq.Node, subject)
+	for _, g := range m.UsedGrids {
 		var why string
 		switch now := serving[g.Unit.Cluster]; {
 		case now.ID != g.Unit.ID, slices.ContainsFunc(ending, func(u model.UnitStatus) bool { return u.Cluster == now.Cluster && u.ID == now.ID }):
@@ -216,9 +219,9 @@ func confirmStaying(rq web.Request, m *grids.Map) error {
 	return nil
 }
 
-// endingUnits returns the units that the plan removes without waiting for permission, unless a
-// successor takes over their volume. The status of the rollout cannot tell: a paused or failed one
-// goes on later, and a drain makes no new revision.
+// endingUnits returns the units that the plan removes without waiting for permission, except those whose volume a new
+// unit takes over. The status of the rollout is not enough to find them: a paused or failed rollout continues later,
+// and a drain creates no new revision.
 func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
 	if node.PlanInput == nil {
 		return nil
@@ -228,10 +231,10 @@ func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
 	if err != nil {
 		return nil // without a plan, the dispatcher changes nothing
 	}
-	subject.Have = plan.Adopt(made, subject.Have)
-	changes := plan.Compare(plans.Keep(made, subject, in.Clusters), subject.Have)
-	return slices.DeleteFunc(slices.Clone(subject.Have), func(u model.UnitStatus) bool {
-		return made.TakesOver(&u) || !slices.ContainsFunc(changes, func(c model.PlanChange) bool {
+	subject.RecordedUnits = plan.AdoptLegacyUnits(made, subject.RecordedUnits)
+	changes := plan.Compare(plans.MergeWithUnits(made, subject, in.Clusters), subject.RecordedUnits)
+	return slices.DeleteFunc(slices.Clone(subject.RecordedUnits), func(u model.UnitStatus) bool {
+		return made.TakesOverVolume(&u) || !slices.ContainsFunc(changes, func(c model.PlanChange) bool {
 			return c.Action == plan.ChangeRemove && c.Cluster == u.Cluster && c.Unit == u.ID
 		})
 	})

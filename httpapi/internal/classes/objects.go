@@ -19,8 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file lists and reads the objects of a deployment. As for a call, the node that gets the
-// request asks the data grids itself.
+// This file lists and reads the objects of a deployment. As with method calls, the node that gets the request asks the
+// data grids itself.
 
 // defaultObjectPage is the size of a page if the request names none.
 const defaultObjectPage = 100
@@ -29,22 +29,22 @@ const defaultObjectPage = 100
 // because a call goes only to a cluster that holds the partition.
 const headerCluster = "X-Oprc-Cluster"
 
-// objectsDeadline returns the context for a page, an object or a batch.
+// objectsDeadline returns a context with the timeout for listing one page, reading one object or importing one batch.
 func objectsDeadline(rq web.Request) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(rq.Node.Base, model.MaxObjectsTime,
 		model.Errorf(model.CodeClusterTimeout, "the data grid took more than %s; try again, or with fewer objects at a time", model.MaxObjectsTime))
 }
 
-// keepPrivate marks a response that holds what users wrote. It comes from our origin, so a browser
-// must never show it as a page.
+// keepPrivate sets the headers of a response with user-supplied content. The response must not be cached. It comes from
+// our origin, so a browser must never run it as a page.
 func keepPrivate(rq web.Request, contentType string) {
 	h := &rq.Ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
-	h.Set(fasthttp.HeaderContentSecurityPolicy, NeverAPage)
+	h.Set(fasthttp.HeaderContentSecurityPolicy, SandboxCSP)
 	h.SetContentType(contentType)
 }
 
-// idPrefix reads the parameter prefix, in the data grid's lower case.
+// idPrefix reads the query parameter "prefix", and converts it to lower case, as the data grid does with ids.
 func idPrefix(rq web.Request) (string, error) {
 	prefix, _, err := rq.Query("prefix")
 	if err != nil || prefix == "" {
@@ -88,15 +88,16 @@ func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 }
 
 // ListObjects returns a page of objects, which may span several shards.
-func (room *Room) ListObjects(rq web.Request) error {
+func (room *Handlers) ListObjects(rq web.Request) error {
 	q, err := objectQuery(rq)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
-	// An import asks for its collections with the limit 0, so that must go where the import goes.
-	m, err := room.reachShards(ctx, rq, &room.readSlots, q.Cluster, q.Limit == 0)
+	// An import first lists with limit 0 to learn the collections. Such a request must therefore reach the data grids
+	// that a write would reach.
+	m, err := room.findGrids(ctx, rq, &room.readSlots, q.Cluster, q.Limit == 0)
 	if err != nil {
 		return err
 	}
@@ -118,9 +119,9 @@ func (room *Room) ListObjects(rq web.Request) error {
 	}
 	page, err := listPage(ctx, m, shards, q)
 	if err != nil {
-		return m.Cause(ctx, err)
+		return m.ExplainError(ctx, err)
 	}
-	keepPrivate(rq, web.ContentJSON)
+	keepPrivate(rq, web.ContentTypeJSON)
 	return rq.AnswerValue(page)
 }
 
@@ -128,7 +129,7 @@ func (room *Room) ListObjects(rq web.Request) error {
 func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q model.ObjectQuery) (model.ObjectPage, error) {
 	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.Collections}
 	shards, from, err := skipTo(q.Cursor, shards, q.Prefix)
-	var shard *grids.HeldShard
+	var shard *grids.ShardHandle
 	for err == nil && len(shards) > 0 {
 		at := shards[0]
 		if len(page.Objects) == q.Limit {
@@ -136,7 +137,7 @@ func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q mod
 			break
 		}
 		if shard == nil {
-			if shard, err = m.Hold(ctx, at); err != nil {
+			if shard, err = m.OpenPreferred(ctx, at); err != nil {
 				break
 			}
 		}
@@ -153,15 +154,15 @@ func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q mod
 	return page, err
 }
 
-// objectCursor returns the cursor of a position in a shard: the partition, a checksum and the
-// position. The checksum stands for the collection too, and for the prefix.
+// objectCursor encodes a position in a shard as a cursor, which consists of the partition, a checksum and the position.
+// The checksum also covers the collection and the prefix, so the cursor is valid only for the same listing.
 func objectCursor(at grids.ShardName, position []byte, prefix string) string {
 	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %q %s", at.Collection, at.Partition, prefix, position))
 	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, at.Partition), sum)
 	return base64.RawURLEncoding.EncodeToString(append(head, position...))
 }
 
-// skipTo returns the shards from a cursor on, and the position in the first of them.
+// skipTo decodes a cursor. It returns the shards that remain to be listed, and the position in the first of them.
 func skipTo(cursor string, shards []grids.ShardName, prefix string) ([]grids.ShardName, []byte, error) {
 	const head = 8
 	if cursor == "" {
@@ -204,14 +205,14 @@ func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
 }
 
 // GetObject returns one object, as a line of an export.
-func (room *Room) GetObject(rq web.Request) error {
+func (room *Handlers) GetObject(rq web.Request) error {
 	ref, asText, err := objectRef(rq)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
-	m, err := room.reachShards(ctx, rq, &room.readSlots, ref.Cluster, false)
+	m, err := room.findGrids(ctx, rq, &room.readSlots, ref.Cluster, false)
 	if err != nil {
 		return err
 	}
@@ -225,14 +226,14 @@ func (room *Room) GetObject(rq web.Request) error {
 		encode = o.AppendJSONAsText
 	}
 	line := append(encode(nil), '\n')
-	keepPrivate(rq, web.ContentJSON)
-	rq.Ctx.Response.Header.Set(headerCluster, m.Used[0].Unit.Cluster)
-	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, end: time.Now().Add(grids.LargeTransferTimeout)}
+	keepPrivate(rq, web.ContentTypeJSON)
+	rq.Ctx.Response.Header.Set(headerCluster, m.UsedGrids[0].Unit.Cluster)
+	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, end: time.Now().Add(grids.LargeTransferTimeout)}
 	rq.Ctx.Response.SetBodyStream(body, len(line))
 	return nil
 }
 
-// heldLine is a response that keeps its request's slot and turn until it is sent.
+// heldLine is a response body that holds the request's concurrency slots until the body has been sent.
 type heldLine struct {
 	*bytes.Reader
 	m *grids.Map
@@ -258,7 +259,7 @@ func readObject(ctx context.Context, rq web.Request, m *grids.Map, ref model.Obj
 	o, found, err := m.Get(ctx, grids.ShardName{Collection: c.Name, Partition: ref.Partition}, ref.ID)
 	switch {
 	case err != nil:
-		return o, m.Cause(ctx, err)
+		return o, m.ExplainError(ctx, err)
 	case !found && (len(m.Collections) > 1 || c.Partitions > 1):
 		list := "oprc-pm objects list " + shell.Quote(m.Deployment.Key)
 		if prefix, err := model.ObjectID(ref.ID); err == nil {

@@ -33,7 +33,7 @@ func TestAnExportOutlastsTheWriteTimeout(t *testing.T) {
 				_, _ = io.CopyN(io.Discard, theirs, watch.FlushBytes)
 			}
 		}()
-		body := &exportBody{conn: ours, patience: time.Second, turn: &grids.LargeTurn{}, out: bufio.NewWriter(ours)}
+		body := &exportBody{conn: ours, writeTimeout: time.Second, slot: &grids.LargeObjectPermit{}, out: bufio.NewWriter(ours)}
 		if _, err := body.Write(make([]byte, pieces*watch.FlushBytes)); err != nil {
 			t.Errorf("got %v for a slow client", err)
 		}
@@ -58,11 +58,11 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 		return lines
 	}
 	places := &grids.NewService(nil, nil, nil, metrics.NewSet()).LargeObjects
-	other := places.Turn("a")
-	if err := other.Take(t.Context()); err != nil {
+	other := places.NewPermit("a")
+	if err := other.Acquire(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	m := &grids.Map{Collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, Large: places.Turn("a")}
+	m := &grids.Map{Collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, LargePermit: places.NewPermit("a")}
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	const small = grids.SmallObjectBytes / model.ObjectItemBytes
@@ -74,7 +74,7 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 			t.Errorf("%+v without a turn: got %v", c, err)
 		}
 	}
-	other.End()
+	other.Release()
 	if _, err := splitBatch(t.Context(), m, batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
 		t.Errorf("got %v for a million entries", err)
 	}

@@ -19,7 +19,8 @@ import (
 // different name. With Config.Legacy, its requests and their responses are corrected in transit.
 // Other clients send what the gateway expects, and their requests pass unchanged.
 
-// platformObjectPath translates a path from that page into the gateway's path.
+// platformObjectPath translates a path that the platform's object browser requests into the path that the gateway
+// expects.
 func platformObjectPath(rq web.Request, path string) (string, error) {
 	parts := strings.Split(path, "/") // api class CLASS PARTITION …
 	if len(parts) < 5 || parts[0] != "api" || parts[1] != "class" {
@@ -38,7 +39,7 @@ func platformObjectPath(rq web.Request, path string) (string, error) {
 	return strings.Join(parts, "/"), nil
 }
 
-// collectionOf finds the collection that holds a class's objects. Like that page, it uses the first
+// collectionOf finds the collection that holds a class's objects. Like the platform's object browser, it uses the first
 // deployment of a class with that name.
 func collectionOf(rq web.Request, class string) (string, error) {
 	collection := class
@@ -55,11 +56,12 @@ func collectionOf(rq web.Request, class string) (string, error) {
 	return collection, err
 }
 
-// maxObjectList is the size limit for correcting a list of objects. The gateway's lists are
-// shorter.
+// maxObjectList limits the size of a list of objects that answerObjects reads and rewrites. The gateway's lists are
+// normally shorter.
 const maxObjectList = 4 << 20
 
-// answerObjects responds with a list of objects in which each object has its id under both names.
+// answerObjects relays the gateway's list of objects, in which it gives each object its id both as "object_id" and as
+// "id".
 func answerObjects(rq web.Request, body io.ReadCloser) error {
 	text, err := io.ReadAll(io.LimitReader(body, maxObjectList))
 	if err != nil || len(text) == maxObjectList {
@@ -75,7 +77,7 @@ func answerObjects(rq web.Request, body io.ReadCloser) error {
 	return nil
 }
 
-// withIDs adds the member id to each object in a list. It returns any other text unchanged.
+// withIDs copies "object_id" to "id" in each object of a JSON list of objects. It returns any other text unchanged.
 func withIDs(text []byte) []byte {
 	var list map[string]jsontext.Value
 	var objects []map[string]jsontext.Value

@@ -16,10 +16,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file stores, lists, undoes and removes publications. No route returns their files.
+// This file stores, lists, undoes and removes publications. No route returns the content of a published file.
 
-// patienceForFiles keeps a silent destination from holding up a list.
-const patienceForFiles = 2 * time.Second
+// publishedFilesTimeout limits the check that the published files still exist, so that a backup destination that does
+// not answer cannot delay the list of publications.
+const publishedFilesTimeout = 2 * time.Second
 
 // ListPublications lists the publications of a deployment, with the sites that lack them.
 func ListPublications(rq web.Request, key string) error {
@@ -35,25 +36,25 @@ func ListPublications(rq web.Request, key string) error {
 	}
 	var list []model.PublicationStatus
 	var record storage.Publications
-	err = viewAll(rq, func(r storage.Reader) (err error) {
+	err = viewAllProjects(rq, func(r storage.Reader) (err error) {
 		if record, err = storage.ReadPublications(r, key); err == nil {
 			list, err = publications.List(r, key, cluster)
 		}
 		return err
 	})
-	ctx, cancel := context.WithTimeout(rq.Node.Base, patienceForFiles)
+	ctx, cancel := context.WithTimeout(rq.Node.Base, publishedFilesTimeout)
 	defer cancel()
 	for i := range list {
 		list[i].History = record.All[i].History()
-		list[i].Lost = rq.Node.ObjectBackups.HasLostPublished(ctx, key, &record.All[i])
+		list[i].Lost = rq.Node.ObjectBackups.IsPublicationFileLost(ctx, key, &record.All[i])
 	}
 	return rq.AnswerResult(list, err)
 }
 
-// Publish stores a file as the next version of a publication. Its body comes as an upload, so that nothing is kept for
-// a caller who is refused.
-func (room *Room) Publish(rq web.Request, name string) error {
-	rq.Asked.Note("max_change")
+// Publish stores a file as the next version of a publication. It reads the body as a stream, after the checks, so that
+// no memory is spent on the body of a refused caller.
+func (room *Handlers) Publish(rq web.Request, name string) error {
+	rq.KnownParameters.Add("max_change")
 	asked, err := versionRequest(rq, name)
 	if err != nil {
 		return err
@@ -80,34 +81,34 @@ func (room *Room) Publish(rq web.Request, name string) error {
 	defer func() { _ = text.Close() }() // only read
 	return room.changePublications(rq, d.Key, func(ctx context.Context, s *publications.State) error {
 		result, err := s.Publish(ctx, asked, text)
-		rq.CountObjects(result.Objects)
+		rq.SetAuditObjectCount(result.Objects)
 		return rq.AnswerResult(result, err)
 	})
 }
 
-// versionRequest reads the parameters that a publication and an undo share.
+// versionRequest reads the query parameters that Publish and UndoPublication share.
 func versionRequest(rq web.Request, name string) (*publications.Request, error) {
 	selector, _, badSelector := rq.Query("selector")
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
 	allSites, _, badScope := rq.QueryBool("all_clusters")
-	allowed := web.Allowed(rq)
+	allowed := web.AllowedMistakes(rq)
 	asked, err := publicationRequest(rq, name)
 	if err := cmp.Or(badSelector, rq.RefuseEmpty("selector", "dry_run", "all_clusters"), badSwitch, badScope, err); err != nil {
 		return nil, err
 	}
 	asked.Selector, asked.AllSites = selector, allSites
-	asked.DryRun, asked.Allowed = dryRun, allowed
+	asked.DryRun, asked.AllowedMistakes = dryRun, allowed
 	return asked, nil
 }
 
-// checkPublishing refuses a new version for all reasons that need no file.
+// checkPublishing makes all checks of a new version that do not need the uploaded file.
 func checkPublishing(rq web.Request, asked *publications.Request) error {
 	d := asked.Deployment
 	return cmp.Or(asked.Check(), plans.CheckCollections(rq, d, d.Collections()...))
 }
 
 // UndoPublication publishes the objects of an earlier version again.
-func (room *Room) UndoPublication(rq web.Request, name string) error {
+func (room *Handlers) UndoPublication(rq web.Request, name string) error {
 	version, _, badVersion := rq.QueryCount("to_version")
 	asked, err := versionRequest(rq, name)
 	if err := cmp.Or(badVersion, err); err != nil {
@@ -118,12 +119,13 @@ func (room *Room) UndoPublication(rq web.Request, name string) error {
 	}
 	return room.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
 		result, err := s.Undo(ctx, asked, uint64(version)) //nolint:gosec // a count is not negative
-		rq.CountObjects(result.Objects)
+		rq.SetAuditObjectCount(result.Objects)
 		return rq.AnswerResult(result, err)
 	})
 }
 
-// receiveFile copies the body to the disk, so that a slow caller holds up no other.
+// receiveFile copies the request body to a temporary file, so that a slow upload does not block other changes of
+// publications.
 func receiveFile(rq web.Request) (io.ReadCloser, error) {
 	body, size := rq.UploadBody(grids.LargeTransferTimeout)
 	if size > model.MaxPublicationBytes {
@@ -137,8 +139,8 @@ func receiveFile(rq web.Request) (io.ReadCloser, error) {
 	return text, err
 }
 
-// RemovePublication ends the deliveries of a publication.
-func (room *Room) RemovePublication(rq web.Request, name string) error {
+// RemovePublication removes a publication, so that it is no longer delivered to sites.
+func (room *Handlers) RemovePublication(rq web.Request, name string) error {
 	asked, err := publicationRequest(rq, name)
 	if err != nil {
 		return err
@@ -152,25 +154,26 @@ func publicationRequest(rq web.Request, name string) (*publications.Request, err
 	if err := rq.CheckSpelling(); err != nil {
 		return nil, err
 	}
-	d, _, err := rq.DeveloperDeployment()
+	d, _, err := rq.AuthorizedDeployment()
 	apply := func(command storage.PutPublications) error {
-		// The upload may have taken long.
-		if _, _, err := rq.DeveloperDeployment(); err != nil {
+		// The upload may have taken long, so check the caller's rights again.
+		if _, _, err := rq.AuthorizedDeployment(); err != nil {
 			return err
 		}
 		_, err := rq.Apply(command, "")
-		rq.IsAbout(d.Key + "/" + name)
+		rq.SetAuditName(d.Key + "/" + name)
 		return err
 	}
 	asked := &publications.Request{Archive: rq.Node.ObjectBackups, Deployment: &d, Name: name, ID: rq.ID(), Apply: apply, Warn: rq.Warn}
 	if caller := web.CallerOf(rq.Ctx); caller != nil {
-		asked.By = fmt.Sprintf("%.100s", cmp.Or(caller.Name, caller.Principal))
+		asked.CallerName = fmt.Sprintf("%.100s", cmp.Or(caller.Name, caller.Principal))
 	}
 	return asked, err
 }
 
-// changePublications runs one change at a time on this node, which bounds the memory, and spares callers a conflict.
-func (room *Room) changePublications(rq web.Request, key string, change func(context.Context, *publications.State) error) error {
+// changePublications reads a deployment's publications, and calls change with them. This node runs one such change at a
+// time, which limits the memory used and spares callers write conflicts.
+func (room *Handlers) changePublications(rq web.Request, key string, change func(context.Context, *publications.State) error) error {
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
 	select {
@@ -180,8 +183,8 @@ func (room *Room) changePublications(rq web.Request, key string, change func(con
 		return model.Errorf(model.CodeThrottled, "this node is busy with other publications; try again")
 	}
 	var s *publications.State
-	if err := viewAll(rq, func(r storage.Reader) (err error) {
-		s, err = publications.Read(r, key, "")
+	if err := viewAllProjects(rq, func(r storage.Reader) (err error) {
+		s, err = publications.ReadState(r, key, "")
 		return err
 	}); err != nil {
 		return err

@@ -20,9 +20,9 @@ import (
 
 // This file requests, lists and cancels restores of objects. The leader carries them out, see package restore.
 
-// Restore chooses a backup with the caller's rights, and stores the request to restore it. If that restore runs
-// already, it is the answer.
-func (room *Room) Restore(rq web.Request) error {
+// Restore chooses a backup that the caller may use, and stores the request to restore it. If the same restore is
+// already running, Restore responds with its status.
+func (room *Handlers) Restore(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	id, _, badID := rq.Query("backup")
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
@@ -33,7 +33,7 @@ func (room *Room) Restore(rq web.Request) error {
 	if strings.TrimSpace(id) == "" {
 		return web.InvalidField("backup", "must be the id of a backup, latest, lost, replaced, a time, or a name such as before-7")
 	}
-	d, units, err := rq.DeveloperDeploymentIn(cluster)
+	d, units, err := rq.AuthorizedDeploymentInCluster(cluster)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (room *Room) Restore(rq web.Request) error {
 	if err := cmp.Or(grids.RequireSite(&d, cluster), err); err != nil {
 		return err
 	}
-	rq.ActsOn(serving.Cluster)
+	rq.SetAuditCluster(serving.Cluster)
 	var b backup.Backup
 	if id != model.LostBackup {
 		if b, err = room.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
@@ -49,7 +49,7 @@ func (room *Room) Restore(rq web.Request) error {
 		}
 	}
 	var last storage.ObjectRestore
-	if err := viewAll(rq, func(r storage.Reader) (err error) {
+	if err := viewAllProjects(rq, func(r storage.Reader) (err error) {
 		last, err = storage.ReadObjectRestore(r, d.Key, serving.Cluster)
 		return err
 	}); err != nil {
@@ -71,7 +71,7 @@ func (room *Room) Restore(rq web.Request) error {
 	}
 	var next storage.ObjectRestore
 	if id == model.LostBackup {
-		next, err = room.planMend(rq, &d, serving)
+		next, err = room.planRecovery(rq, &d, serving)
 	} else {
 		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
 	}
@@ -83,18 +83,18 @@ func (room *Room) Restore(rq web.Request) error {
 		return rq.AnswerResult(next.ObjectRestore, err)
 	}
 	next.RequestKey = key
-	command, err := records.Request(last, &next, rq.ID())
+	command, err := records.RequestCommand(last, &next, rq.ID())
 	if err == nil {
 		_, err = rq.Apply(command, "")
 	}
-	rq.IsAbout(d.Key + "/" + next.Cluster + "/" + cmp.Or(b.ID, id))
-	rq.CountObjects(b.Objects)
+	rq.SetAuditName(d.Key + "/" + next.Cluster + "/" + cmp.Or(b.ID, id))
+	rq.SetAuditObjectCount(b.Objects)
 	return rq.AnswerResult(next.ObjectRestore, err)
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name.
-func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
-	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, id)
+func (room *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
+	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return backup.Backup{}, err
 	}
@@ -110,13 +110,14 @@ func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (back
 	return b, err
 }
 
-// planRestore asks the cluster for its claims, and returns the record of a new restore. there are the cluster's units.
+// planRestore asks the cluster for its claims, and returns the record of a new restore. The parameter there lists the
+// deployment's units in that cluster.
 func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, b backup.Backup) (record storage.ObjectRestore, _ error) {
 	unit, err := records.UnitToRestore(there)
 	if err != nil {
 		return record, err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	claims, err := rq.Node.Kubernetes.ClaimsForRestore(ctx, unit)
 	if err != nil {
@@ -125,7 +126,7 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	if unit.Fullness() != "" {
 		rq.Warn("the volume has been full, so the backup of the replaced objects may lack the writes since then; to keep those, first run oprc-pm objects export")
 	}
-	// The backup is compressed, so the present objects are mostly the better estimate.
+	// The backup is compressed, so the size of the current objects is usually the better estimate of the space needed.
 	if room := claims.Room; room != nil && room.Spare < max(room.Held, b.Size) {
 		rq.Warn(fmt.Sprintf("both claims share a disk that has %d MiB to spare, and the objects may need %d MiB; the restore is canceled before it fills that disk",
 			max(room.Spare, 0)>>20, max(room.Held, b.Size)>>20+1))
@@ -133,8 +134,8 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	if b.Cluster != "" && b.Cluster != unit.Cluster {
 		rq.Warn("backup " + b.ID + " has the objects of cluster " + b.Cluster + ", not those of " + unit.Cluster)
 	}
-	err = viewAll(rq, func(r storage.Reader) (err error) {
-		names, _, err := publications.At(r, d.Key, unit.Cluster)
+	err = viewAllProjects(rq, func(r storage.Reader) (err error) {
+		names, _, err := publications.WantedAt(r, d.Key, unit.Cluster)
 		if err != nil {
 			return err
 		}
@@ -150,21 +151,23 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	return record, err
 }
 
-// viewAll reads what the request's own view would hide from a tenant. The caller's right must be checked before.
-func viewAll(rq web.Request, read func(storage.Reader) error) error {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+// viewAllProjects reads the store without hiding the projects that the caller may not see. The caller's rights must
+// have been checked before.
+func viewAllProjects(rq web.Request, read func(storage.Reader) error) error {
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, read)
 	return err
 }
 
-// restoresOf returns the records of a deployment in the cluster that the request names, or in all.
+// restoresOf returns the records of a deployment's restores in the cluster that the request names, or in all clusters
+// if it names none.
 func restoresOf(rq web.Request, d *model.Deployment) (found []storage.ObjectRestore, _ error) {
 	cluster, err := clusterChoice(rq)
 	if err != nil {
 		return nil, err
 	}
-	err = viewAll(rq, func(r storage.Reader) (err error) {
+	err = viewAllProjects(rq, func(r storage.Reader) (err error) {
 		found, err = storage.ObjectRestores(r, d.Key, true)
 		return err
 	})
@@ -187,16 +190,17 @@ func ListRestores(rq web.Request, key string) error {
 	return rq.AnswerResult(list, err)
 }
 
-// cancelTries is how often a cancellation is tried. The leader records its progress in the same record.
+// cancelTries is how often a cancellation is tried. It can conflict with the leader, which writes the restore's
+// progress to the same record.
 const cancelTries = 5
 
-// CancelRestore cancels a restore that has yet to switch.
+// CancelRestore cancels a restore, if the cluster has not yet switched to the restored objects.
 func CancelRestore(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return err
 	}
-	d, _, err := rq.DeveloperDeployment()
+	d, _, err := rq.AuthorizedDeployment()
 	if err != nil {
 		return err
 	}
@@ -209,14 +213,14 @@ func CancelRestore(rq web.Request) error {
 		if err != nil {
 			return err
 		}
-		rq.ActsOn(command.Cluster)
+		rq.SetAuditCluster(command.Cluster)
 		if _, err = rq.Apply(command, ""); model.CodeOf(err) != model.CodeConflict || tries == cancelTries {
 			return rq.AnswerResult(record.ObjectRestore, err)
 		}
 	}
 }
 
-// restoreToCancel returns the only restore that a request can mean.
+// restoreToCancel returns the most recently requested restore of a deployment, in the given cluster if one is named.
 func restoreToCancel(rq web.Request, d *model.Deployment, cluster string) (none storage.ObjectRestore, _ error) {
 	if err := grids.RequireSite(d, cluster); err != nil {
 		return none, err

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// DeployScript builds a source, sets it as the code of its class, and deploys the class.
-// Whatever the request does not name stays as it is stored.
-func (room *Room) DeployScript(rq web.Request) error {
+// DeployScript compiles a script, sets it as the code of its class, and deploys the class. Settings that the request
+// does not name keep their stored values.
+func (room *Handlers) DeployScript(rq web.Request) error {
 	scripting, in, err := room.script(rq, true)
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func (room *Room) DeployScript(rq web.Request) error {
 	answer := scriptAnswer{Success: true, ArtifactID: id, ArtifactURL: urlOf(rq.Node, id), Message: "Script deployed successfully"}
 	c, err := storeScripted(rq, in, answer.ArtifactURL)
 	// The dispatcher writes the deployment too, so its version may change between read and write.
-	for attempt := 1; model.CodeOf(err) == model.CodeFailedPrecondition && attempt < web.MaxChanges; attempt++ {
+	for attempt := 1; model.CodeOf(err) == model.CodeFailedPrecondition && attempt < web.MaxUpdateAttempts; attempt++ {
 		c, err = storeScripted(rq, in, answer.ArtifactURL)
 	}
 	if err != nil {
@@ -37,13 +37,13 @@ func (room *Room) DeployScript(rq web.Request) error {
 	}
 	answer.DeploymentKey = c.deployment.Key
 	warnScripted(rq, c, in)
-	if answer.Errors = obstacles(rq, c); answer.Errors != nil {
+	if answer.Errors = waitReasons(rq, c); answer.Errors != nil {
 		answer.Success, answer.Message = false, "The script is stored, but the change waits"
 	}
 	return answerScript(rq, answer)
 }
 
-// storedScript is what a deployed script stored.
+// storedScript holds the package and the deployment that DeployScript has stored, and the log index of that write.
 type storedScript struct {
 	pkg        model.Package
 	deployment model.Deployment
@@ -51,7 +51,8 @@ type storedScript struct {
 	index      uint64
 }
 
-// storeScripted puts a module into the stored package and deployment, or into new ones.
+// storeScripted sets the URL of a script's module in the stored package and deployment, and creates them if they do not
+// exist.
 func storeScripted(rq web.Request, in scriptRequest, url string) (c storedScript, err error) {
 	p, d := &c.pkg, &c.deployment
 	var before []model.Problem
@@ -99,7 +100,7 @@ func storeScripted(rq web.Request, in scriptRequest, url string) (c storedScript
 // functionKey is the key that the platform gives the function of a script.
 func (in scriptRequest) functionKey() string { return in.PackageName + "-" + in.ClassKey + "-wasm" }
 
-// intoPackage gives a package the class and the function that runs it, and returns that function.
+// intoPackage adds the script's class and function to a package, or updates them, and returns the function.
 func (in scriptRequest) intoPackage(p *model.Package, url string) model.Function {
 	f := element(&p.Functions, func(f model.Function) bool { return f.Key == in.functionKey() })
 	f.Key, f.FunctionType, f.ProvisionConfig = in.functionKey(), model.FunctionWASM, withModule(f.ProvisionConfig, &url)
@@ -110,8 +111,8 @@ func (in scriptRequest) intoPackage(p *model.Package, url string) model.Function
 	return *f
 }
 
-// bindings returns the methods of a class: those that the request names, and those of other
-// functions. If the request names none, the script keeps the ones that it has.
+// bindings returns the new bindings of the script's class: those that the request names, and the stored bindings of
+// other functions. If the request names none, the script keeps its stored bindings.
 func (in scriptRequest) bindings(stored []model.FunctionBinding) []model.FunctionBinding {
 	ours := func(b model.FunctionBinding) bool { return b.FunctionKey == in.functionKey() }
 	named := in.FunctionBindings
@@ -153,7 +154,8 @@ func (in scriptRequest) intoDeployment(d *model.Deployment, p *model.Package, f 
 		}
 		own.ProvisionConfig = withModule(own.ProvisionConfig, f.ProvisionConfig.WasmModuleURL)
 	}
-	// A rollback pinned the deployment to an earlier revision. New code ends that, as a new file does.
+	// A rollback has pinned the deployment to an earlier revision. Deploying new code removes the pin, as applying a
+	// new file does.
 	if d.PinnedTo() != 0 {
 		d.MarkReturn(0)
 		if d.CopiesFunctions(p) {
@@ -172,7 +174,7 @@ func element[T any](list *[]T, matches func(T) bool) *T {
 	return &(*list)[at]
 }
 
-// withModule returns a copy of a configuration that runs a module.
+// withModule returns a copy of a function's configuration, changed to run the module at url and no container image.
 func withModule(stored *model.ProvisionConfig, url *string) *model.ProvisionConfig {
 	var c model.ProvisionConfig
 	if stored != nil {
@@ -182,12 +184,12 @@ func withModule(stored *model.ProvisionConfig, url *string) *model.ProvisionConf
 	return &c
 }
 
-// warnScripted gives the warnings of a write of the package and the deployment, and names what
-// keeps calls from the script.
+// warnScripted adds the usual warnings for a write of the package and the deployment. It also warns about settings that
+// keep calls from reaching the script.
 func warnScripted(rq web.Request, c storedScript, in scriptRequest) {
 	d, p := c.deployment, c.pkg
 	p.Deployments = []model.Deployment{d}
-	rq.WarnFunctions(model.Manifest{Package: &p, Deployments: p.Deployments})
+	rq.WarnFunctionMistakes(model.Manifest{Package: &p, Deployments: p.Deployments})
 	rq.WarnIneffective(p.Ineffective())
 	plans.WarnUnusedNames(rq, d)
 	plans.WarnTargets(rq, c.index, c.command)
@@ -206,20 +208,20 @@ func warnScripted(rq web.Request, c storedScript, in scriptRequest) {
 	}
 }
 
-// obstacles returns why a stored script waits for a user, and what the user can do. It also gives
-// the warnings of the plan.
-func obstacles(rq web.Request, c storedScript) []string {
+// waitReasons returns why the rollout of a stored script waits for a user, and what the user can do, or nil if it does
+// not wait. It also adds the plan's warnings to the response.
+func waitReasons(rq web.Request, c storedScript) []string {
 	if rq.Node.PlanInput == nil {
 		return nil
 	}
 	var subject plans.Subject
 	var planned plans.Answer
-	_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: c.index}, func(r storage.Reader) (err error) {
+	_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale, MinIndex: c.index}, func(r storage.Reader) (err error) {
 		subject, err = plans.ReadSubject(r, c.deployment.Key)
 		return err
 	})
 	if err == nil {
-		err = rq.AwaitInventory(c.index)
+		err = rq.WaitForClusterView(c.index)
 	}
 	if err == nil {
 		planned, err = plans.Make(rq, subject, false)
@@ -234,7 +236,7 @@ func obstacles(rq web.Request, c storedScript) []string {
 		rq.Warn("it cannot be planned yet: " + planned.Message)
 	case planned.Waits != "":
 		return append([]string{"the change waits: " + planned.Waits}, planned.Ways...)
-	case rollout != nil && rollout.Paused && slices.ContainsFunc(planned.Changes, plans.Changes):
+	case rollout != nil && rollout.Paused && slices.ContainsFunc(planned.Changes, plans.ChangesUnit):
 		return []string{"the change waits: the rollout is paused", "go on: oprc-pm rollout resume " + c.deployment.Key}
 	}
 	return nil

@@ -20,8 +20,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Script responses have the members that the platform's web pages read, even if the source has
-// errors. In that case the status is 400, but the body is not in our error format.
+// Script responses have the JSON fields that the platform's web pages read, even if the source has errors. In that case
+// the status is 400, but the body is not in our error format.
 
 // maxSource limits the size of a source, because every node holds it in memory.
 const maxSource = 1 << 20
@@ -44,7 +44,7 @@ func (s *scripting) close() {
 }
 
 // scripting returns the support for scripts, or an error that explains why it is unavailable.
-func (room *Room) scripting() (*scripting, error) {
+func (room *Handlers) scripting() (*scripting, error) {
 	if room.scripts == nil {
 		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
 	}
@@ -66,7 +66,7 @@ type scriptRequest struct {
 	InitialState json.RawMessage `json:"initial_state"`
 }
 
-// scriptBinding is a method of a script. Without Stateless, a stored method stays as it is.
+// scriptBinding is a method of a script. If Stateless is nil, a stored method keeps its setting.
 type scriptBinding struct {
 	Name      string `json:"name"`
 	Stateless *bool  `json:"stateless"`
@@ -84,8 +84,8 @@ type scriptAnswer struct {
 	Message       string   `json:"message,omitempty"`
 }
 
-// script reads the request. With named, the request must name a class.
-func (room *Room) script(rq web.Request, named bool) (*scripting, scriptRequest, error) {
+// script reads and validates a script request. If named is true, the request must name a package and a class.
+func (room *Handlers) script(rq web.Request, named bool) (*scripting, scriptRequest, error) {
 	in := scriptRequest{}
 	scripting, err := room.scripting()
 	if err != nil {
@@ -94,11 +94,11 @@ func (room *Room) script(rq web.Request, named bool) (*scripting, scriptRequest,
 	if format, err := rq.BodyFormat(); err != nil || format != model.JSON {
 		return nil, in, errors.Join(err, model.Errorf(web.CodeUnsupportedMediaType, "send application/json"))
 	}
-	turn, err := rq.AwaitTurn(model.JSON)
+	turn, err := rq.AcquireDecodeSlot(model.JSON)
 	if err != nil {
 		return nil, in, err
 	}
-	defer turn.End()
+	defer turn.Release()
 	if err := json.Unmarshal(rq.Ctx.PostBody(), &in); err != nil {
 		return nil, in, web.InvalidField("body", "the body is not the expected JSON object: %v", err)
 	}
@@ -161,7 +161,7 @@ func answerScript(rq web.Request, answer scriptAnswer) error {
 }
 
 // CompileScript reports whether a source compiles.
-func (room *Room) CompileScript(rq web.Request) error {
+func (room *Handlers) CompileScript(rq web.Request) error {
 	scripting, in, err := room.script(rq, false)
 	if err != nil {
 		return err
@@ -174,7 +174,7 @@ func (room *Room) CompileScript(rq web.Request) error {
 }
 
 // BuildScript builds a source, and stores the source and the module.
-func (room *Room) BuildScript(rq web.Request) error {
+func (room *Handlers) BuildScript(rq web.Request) error {
 	scripting, in, err := room.script(rq, true)
 	if err != nil {
 		return err
@@ -238,8 +238,9 @@ type sourceAnswer struct {
 	Language string `json:"language"`
 }
 
-// GetScript returns the source of a class, or of the function that runs it.
-func (room *Room) GetScript(rq web.Request) error {
+// GetScript returns the source of a script. The path names either the script's class or the function that runs the
+// script.
+func (room *Handlers) GetScript(rq web.Request) error {
 	if _, err := room.scripting(); err != nil {
 		return err
 	}
@@ -307,8 +308,8 @@ type testLog struct {
 	Message string `json:"message"`
 }
 
-// TestScript has the compiler run a method of a source.
-func (room *Room) TestScript(rq web.Request) error {
+// TestScript asks the compiler service to run one method of a script, and responds with the result.
+func (room *Handlers) TestScript(rq web.Request) error {
 	scripting, in, err := room.script(rq, false)
 	if err != nil {
 		return err

@@ -11,13 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Every set of documents takes this path, whether it comes as a text or from the command line or GitOps as a batch:
-//
-//	readApplication  decodes it, and checks the caller's roles
-//	predict          compares it with the stored state, and tries its commands on an overlay of that
-//	judge            refuses the mistakes that it adds
-//	store            commits the commands that change something
-//	foretell         plans the deployments, and builds the answer
+// Every set of documents goes through these steps, whether it is the text of a manifest or a batch from the command
+// line or GitOps. First, readApplyRequest decodes the set, and checks the caller's roles. Then predict compares the set
+// with the stored state, and tries its commands on an overlay of that state. Next, checkMistakes refuses the likely
+// mistakes that the set adds, and store commits the commands that change something. Finally, buildApplyAnswer plans the
+// deployments, and builds the response.
 
 // Apply stores every object in a manifest, or with ?dry_run=true reports what that would do.
 // If If-Match carries the ETag of a dry run, the request is refused when the dry run's result has
@@ -27,39 +25,39 @@ func Apply(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if pre.Exists {
+	if pre.MustExist {
 		return web.InvalidField("If-Match", "header If-Match: * is not supported here; name the ETag of a dry run")
 	}
 	dryRun, _, err := rq.QueryBool("dry_run")
 	if err != nil {
 		return err
 	}
-	web.Allowed(rq) // makes it a known parameter
-	var turn web.Turn
-	defer turn.End()
-	a, err := readApplication(rq, &turn)
+	web.AllowedMistakes(rq) // makes it a known parameter
+	var turn web.DecodeSlot
+	defer turn.Release()
+	a, err := readApplyRequest(rq, &turn)
 	if err != nil {
 		return err
 	}
-	a.onlyJudges = dryRun && a.isBatch && a.Detail == manifest.Outcomes
+	a.onlyValidates = dryRun && a.isBatch && a.Detail == manifest.DetailOutcomes
 	if !dryRun {
-		a.Earlier = manifest.Earlier{} // that is stored by now
+		a.Prior = manifest.PriorBatches{} // that is stored by now
 	}
 	if len(a.Clusters) == 1 {
-		rq.ActsOn(a.Clusters[0].Name)
+		rq.SetAuditCluster(a.Clusters[0].Name)
 	}
-	if err := plans.RefuseChecks(rq, a.Set, a.force); err != nil {
+	if err := plans.ValidateRolloutChecks(rq, a.Set, a.force); err != nil {
 		return err
 	}
 	for _, name := range rq.UnknownParameters() {
 		a.problems = append(a.problems, model.Problem{Path: "query parameter " + name, Message: "is not known here and is ignored"})
 	}
-	w := setWrite{rq: rq, a: a, key: key, pre: pre, dryRun: dryRun, turn: &turn}
+	w := setWrite{rq: rq, a: a, key: key, pre: pre, dryRun: dryRun, slot: &turn}
 	found, err := w.run()
 	if err != nil {
 		return err
 	}
-	answer, err := foretell(rq, a, found, dryRun)
+	answer, err := buildApplyAnswer(rq, a, found, dryRun)
 	if err != nil {
 		return err
 	}
@@ -69,25 +67,27 @@ func Apply(rq web.Request) error {
 	return rq.AnswerLarge(&answer)
 }
 
-// setWrite is the write of one application, which may take several attempts.
+// setWrite is the write of one set of documents, which may take several attempts.
 type setWrite struct {
 	rq     web.Request
-	a      *application
+	a      *applyRequest
 	key    string
 	pre    web.Precondition
 	dryRun bool
-	turn   *web.Turn
-	// judged is the last prediction whose mistakes were judged.
-	judged *prediction
-	// done names the changes that are stored.
+	slot   *web.DecodeSlot
+	// checked is the last prediction that was checked for likely mistakes.
+	checked *prediction
+	// done names the changes that have been stored so far.
 	done []string
 }
 
-// guardedAttempts is how often a write guards the switches. The control plane's status updates also change the version
-// of a deployment, so a write of many busy ones might never succeed with that.
-const guardedAttempts = 8
+// maxConditionalAttempts is how many attempts of a write require the clusters and deployments to still have the
+// versions that were read. Later attempts are unconditional. Status updates also change the version of a deployment, so
+// a conditional write of many busy deployments might never succeed.
+const maxConditionalAttempts = 8
 
-// run judges the application and stores it. It returns the prediction from before the first stored change.
+// run checks the set of documents and stores it, and retries after a version conflict. It returns the prediction from
+// before the first stored change.
 func (w *setWrite) run() (first *prediction, _ error) {
 	for attempt := 1; ; attempt++ {
 		found, err := w.prepare()
@@ -96,64 +96,65 @@ func (w *setWrite) run() (first *prediction, _ error) {
 		}
 		if len(w.done) == 0 {
 			first = found
-			if w.dryRun || len(found.changes(guardNone)) > 1 { // the store itself refuses a single change as a whole
+			if w.dryRun || len(found.changes(checkNoVersions)) > 1 { // the store itself refuses a single change as a whole
 				err = found.tryInProjects(w.rq, w.a)
 			}
 		}
 		if w.dryRun || err != nil {
 			return first, err
 		}
-		// Others must not wait for the writes, unless they too would hold much memory during theirs.
-		if !w.turn.Huge() {
-			w.turn.End()
+		// Release the decoding slot, so that other requests need not wait for these writes. A huge body keeps its slot,
+		// because it holds much memory during the writes.
+		if !w.slot.IsHugeBody() {
+			w.slot.Release()
 		}
-		g := guardSwitches
+		g := checkClustersAndDeployments
 		if w.pre.Version != 0 {
-			g = guardAll
-		} else if attempt > guardedAttempts {
-			g = guardNone
+			g = checkAllVersions
+		} else if attempt > maxConditionalAttempts {
+			g = checkNoVersions
 		}
 		what, err := w.store(found, g)
 		if err == nil {
-			for i := range first.things {
-				first.things[i].stamp = found.things[i].stamp
+			for i := range first.objects {
+				first.objects[i].stamp = found.objects[i].stamp
 			}
 			return first, nil
 		}
-		if model.CodeOf(err) != model.CodeFailedPrecondition || g == guardNone || attempt == web.MaxChanges || g == guardAll && len(w.done) > 0 {
+		if model.CodeOf(err) != model.CodeFailedPrecondition || g == checkNoVersions || attempt == web.MaxUpdateAttempts || g == checkAllVersions && len(w.done) > 0 {
 			return nil, w.a.locate(w.explain(what, err))
 		}
 	}
 }
 
-// prepare predicts the write, and refuses it if it is wrong.
+// prepare predicts the write. It refuses the write if If-Match no longer matches, or if the set adds a likely mistake.
 func (w *setWrite) prepare() (*prediction, error) {
 	found, err := predict(w.rq, w.a)
 	if err != nil {
 		return nil, err
 	}
-	moved := w.pre.Version != 0 && w.pre.Version != found.version && !slices.Contains(w.pre.Others, found.version)
+	moved := w.pre.Version != 0 && w.pre.Version != found.version && !slices.Contains(w.pre.OtherVersions, found.version)
 	// A retried request finds its own changes already stored, and has nothing left to do.
-	if moved && (w.dryRun || w.key == "" || len(found.changes(guardAll)) > 0) {
+	if moved && (w.dryRun || w.key == "" || len(found.changes(checkAllVersions)) > 0) {
 		return nil, model.Errorf(model.CodeFailedPrecondition, "something changed since the preview, so nothing was stored; review the changes again")
 	}
-	if w.judged != nil && w.judged.version == found.version { // only statuses have changed
-		found.mistakes = w.judged.mistakes
+	if w.checked != nil && w.checked.version == found.version { // only statuses have changed
+		found.mistakes = w.checked.mistakes
 		return found, nil
 	}
-	w.judged = found
-	return found, found.judge(w.rq, w.a)
+	w.checked = found
+	return found, found.checkMistakes(w.rq, w.a)
 }
 
-// store makes the changes. After an error, what names the change that has failed.
-func (w *setWrite) store(f *prediction, g guard) (what string, _ error) {
-	// The id differs for each attempt, because the store remembers the rejection of the previous one.
+// store commits the predicted changes, one command after the other. After an error, what names the change that failed.
+func (w *setWrite) store(f *prediction, g versionCheck) (what string, _ error) {
+	// Each attempt needs its own command id, because the store remembers that it rejected the previous id.
 	version := f.version + uint64(g)
-	for i := range f.things {
-		version += f.things[i].before
+	for i := range f.objects {
+		version += f.objects[i].before
 	}
 	for _, change := range f.changes(g) {
-		res, err := changing(w.rq, change.resource).Apply(change.command, web.ChangeID(w.key, change.what, version))
+		res, err := asWriteTo(w.rq, change.resource).Apply(change.command, web.UpdateCommandID(w.key, change.what, version))
 		switch {
 		case err != nil && len(w.done) == 0:
 			return change.what, change.refused(err)
@@ -164,13 +165,14 @@ func (w *setWrite) store(f *prediction, g guard) (what string, _ error) {
 		noteDeletion(w.rq, change)
 		if put, isCluster := change.command.(storage.PutCluster); isCluster {
 			plans.RecordFreeze(w.rq, put.Name, f.effects[put.Name], res)
-			w.rq.Node.SeeWrite(res.Index)
+			w.rq.Node.WaitForWriteInClusterView(res.Index)
 		}
 	}
 	return "", nil
 }
 
-// explain adds to an error what was stored before it. A retry completes the remaining changes.
+// explain adds to an error's message which changes were stored before the error. A retry completes the remaining
+// changes.
 func (w *setWrite) explain(what string, err error) error {
 	if len(w.done) == 0 {
 		return err

@@ -14,20 +14,22 @@ import (
 // applyAnswer reports the outcome for every object in a manifest.
 type applyAnswer struct {
 	// Stored is true if the changes were made, and false for a dry run.
-	Stored bool           `json:"stored"`
-	Things []appliedThing `json:"things"`
-	// Problems are warnings: fields that have no effect, switches that keep their value.
+	Stored  bool            `json:"stored"`
+	Objects []appliedObject `json:"things"`
+	// Problems are warnings, for example about fields that have no effect, or about a stored pause or cordon that the
+	// write keeps.
 	Problems []model.Problem `json:"problems"`
-	// Kept and Usage are only for a batch. Kept has the sentences about switches.
+	// Kept and Usage are set only for a batch. Kept has a sentence for each stored pause, cordon or drain that the
+	// write keeps. Usage is each project's usage after the write.
 	Kept  []string                      `json:"kept,omitempty"`
 	Usage map[string]model.ProjectUsage `json:"usage,omitempty"`
 }
 
-// appliedThing is the outcome for one object in a manifest.
-type appliedThing struct {
+// appliedObject is the outcome for one object in a manifest.
+type appliedObject struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Outcome is created, updated or unchanged, or that of a deletion.
+	// Outcome is "created", "updated" or "unchanged". For a deletion it is "deleted", "absent" or "foreign".
 	Outcome string `json:"outcome"`
 	// Line is the object's line in the manifest.
 	Line int `json:"line,omitzero"`
@@ -35,45 +37,50 @@ type appliedThing struct {
 	Diff string `json:"diff"`
 	// Effects is what the write to a cluster causes. Each cluster has it.
 	Effects *model.ClusterEffects `json:"effects,omitzero"`
-	// Plan describes what happens to the units of a deployment, in one of the forms of application.show.
+	// Plan describes what happens to the units of a deployment. Its type depends on the request; see applyRequest.show.
 	Plan any `json:"plan,omitzero"`
-	// Rolls is how many of a package's deployments get new units. Others has the plans for those
-	// that are not in the manifest, and Omitted counts those that were not planned.
-	Rolls   int   `json:"rolls,omitzero"`
-	Others  []any `json:"others,omitzero"`
-	Omitted int   `json:"omitted,omitzero"`
-	// Generation, EndsRollback and Owner are only for a batch. See predictedObject.
+	// RolloutCount is how many of a package's deployments get new units. OtherPlans has the plans of the package's
+	// deployments that are not in the manifest. Omitted counts the deployments that were not planned because there are
+	// too many.
+	RolloutCount int   `json:"rolls,omitzero"`
+	OtherPlans   []any `json:"others,omitzero"`
+	Omitted      int   `json:"omitted,omitzero"`
+	// Generation, EndsRollback and Owner are set only for a batch. Generation is the object's generation after the
+	// write. EndsRollback is the revision to which a rollback had pinned the deployment, if the write removes that pin.
+	// Owner is the package of a deployment that was not deleted because it belongs to another package.
 	Generation   uint64 `json:"generation,omitzero"`
 	EndsRollback uint64 `json:"ends_rollback,omitzero"`
 	Owner        string `json:"owner,omitzero"`
 }
 
-// appliedPlan is a plan without the reasons for each cluster.
+// appliedPlan is the short form of a deployment's plan, without the reasons why each cluster was or was not chosen.
 type appliedPlan struct {
-	ID    string `json:"id"`
+	ID string `json:"id"`
+	// Would is what the write does to the deployment; see plans.Answer.
 	Would string `json:"would"`
-	// Reason and Message explain why there is no plan. Shortfall describes what is missing.
-	Reason    string             `json:"reason,omitzero"`
-	Message   string             `json:"message,omitzero"`
-	Shortfall string             `json:"shortfall,omitzero"`
-	Waits     string             `json:"waits,omitzero"`
-	Changes   []model.PlanChange `json:"changes"`
-	Group     *model.GroupPlan   `json:"group,omitzero"`
-	Waves     []model.Wave       `json:"waves,omitzero"`
-	Held      []string           `json:"held,omitzero"`
+	// Reason and Message explain why there is no plan. Shortfall explains why fewer clusters were chosen than needed.
+	Reason       string             `json:"reason,omitzero"`
+	Message      string             `json:"message,omitzero"`
+	Shortfall    string             `json:"shortfall,omitzero"`
+	WaitReason   string             `json:"waits,omitzero"`
+	Changes      []model.PlanChange `json:"changes"`
+	Group        *model.GroupPlan   `json:"group,omitzero"`
+	Waves        []model.Wave       `json:"waves,omitzero"`
+	HeldClusters []string           `json:"held,omitzero"`
 }
 
-// followerPlan is what a batch learns about a deployment outside it. Without a plan, Would is empty.
-type followerPlan struct {
+// dependentPlan is the plan of a deployment that is not in a batch, but whose package is. Would is empty if the
+// deployment was not planned.
+type dependentPlan struct {
 	plans.DeploymentPlan
 	Generation uint64 `json:"generation"`
 }
 
-// forecast builds the answer.
-type forecast struct {
+// applyAnswerBuilder builds the response to an apply from its prediction.
+type applyAnswerBuilder struct {
 	applyAnswer
 	rq web.Request
-	a  *application
+	a  *applyRequest
 	f  *prediction
 	// rolls counts, for each package, the deployments whose units change.
 	rolls map[string]int
@@ -81,16 +88,17 @@ type forecast struct {
 	warnsOfPlans bool
 }
 
-// foretell plans the predicted changes and builds the response.
-func foretell(rq web.Request, a *application, f *prediction, dryRun bool) (applyAnswer, error) {
-	o := forecast{rq: rq, a: a, f: f, rolls: map[string]int{}, warnsOfPlans: a.Detail == manifest.Outcomes}
-	o.applyAnswer = applyAnswer{Stored: !dryRun, Things: make([]appliedThing, len(f.things)), Problems: slices.Clone(a.problems), Usage: f.usage}
-	if err := rq.AwaitInventory(f.index); err != nil {
+// buildApplyAnswer plans the predicted changes and builds the response.
+func buildApplyAnswer(rq web.Request, a *applyRequest, f *prediction, dryRun bool) (applyAnswer, error) {
+	o := applyAnswerBuilder{rq: rq, a: a, f: f, rolls: map[string]int{}, warnsOfPlans: a.Detail == manifest.DetailOutcomes}
+	o.applyAnswer = applyAnswer{Stored: !dryRun, Objects: make([]appliedObject, len(f.objects)), Problems: slices.Clone(a.problems), Usage: f.usage}
+	if err := rq.WaitForClusterView(f.index); err != nil {
 		return o.applyAnswer, err
 	}
-	// Backwards, so that a package knows about its deployments.
-	for i := len(f.things) - 1; i >= 0; i-- {
-		if err := o.describe(&f.things[i], &o.Things[i]); err != nil {
+	// Go through the objects backwards, so that a package's deployments are planned before the package counts their
+	// rollouts.
+	for i := len(f.objects) - 1; i >= 0; i-- {
+		if err := o.describe(&f.objects[i], &o.Objects[i]); err != nil {
 			return o.applyAnswer, err
 		}
 	}
@@ -102,9 +110,9 @@ func foretell(rq web.Request, a *application, f *prediction, dryRun bool) (apply
 			o.warn(id, k.String())
 		}
 	}
-	o.Problems = slices.Concat(o.Problems, f.mistakes, f.doubts, a.unknownTargets(rq.Node))
-	for i := 0; i < len(f.holds) && o.warnsOfPlans; i++ {
-		o.warn(f.holds[i].Path, f.holds[i].Message)
+	o.Problems = slices.Concat(o.Problems, f.mistakes, f.warnings, a.unknownTargets(rq.Node))
+	for i := 0; i < len(f.groupWarnings) && o.warnsOfPlans; i++ {
+		o.warn(f.groupWarnings[i].Path, f.groupWarnings[i].Message)
 	}
 	o.warnOfClusters(dryRun)
 	o.warnOfDeployments()
@@ -114,12 +122,12 @@ func foretell(rq web.Request, a *application, f *prediction, dryRun bool) (apply
 	return o.applyAnswer, nil
 }
 
-func (o *forecast) warn(id, text string) {
+func (o *applyAnswerBuilder) warn(id, text string) {
 	o.Problems = append(o.Problems, model.Problem{Path: id, Message: text, Line: o.a.line(id, "")})
 }
 
-func (o *forecast) describe(one *predictedObject, thing *appliedThing) error {
-	*thing = appliedThing{Kind: one.kind, Name: one.name, Outcome: cmp.Or(one.deletion, web.OutcomeWord(one.outcome)), Line: o.a.line(one.id(), ""), Diff: one.diff}
+func (o *applyAnswerBuilder) describe(one *predictedObject, thing *appliedObject) error {
+	*thing = appliedObject{Kind: one.kind, Name: one.name, Outcome: cmp.Or(one.deletion, web.OutcomeText(one.outcome)), Line: o.a.line(one.id(), ""), Diff: one.diff}
 	if o.a.isBatch {
 		thing.Generation, thing.EndsRollback, thing.Owner = one.stamp.Generation, one.endsRollback, one.owner
 	}
@@ -130,7 +138,7 @@ func (o *forecast) describe(one *predictedObject, thing *appliedThing) error {
 	case one.kind == manifest.KindPackage:
 		return o.describePackage(one, thing)
 	case one.kind == manifest.KindDeployment:
-		planned, isPlanned, err := o.plan(one.name, o.a.Detail == manifest.Plans)
+		planned, isPlanned, err := o.plan(one.name, o.a.Detail == manifest.DetailPlans)
 		if isPlanned {
 			thing.Plan = o.a.show(planned)
 		}
@@ -139,48 +147,49 @@ func (o *forecast) describe(one *predictedObject, thing *appliedThing) error {
 	return nil
 }
 
-func (o *forecast) describePackage(one *predictedObject, thing *appliedThing) error {
-	for _, other := range o.f.followers[one.name] {
+func (o *applyAnswerBuilder) describePackage(one *predictedObject, thing *appliedObject) error {
+	for _, other := range o.f.dependents[one.name] {
 		planned, isPlanned, err := o.plan(other.key, false)
 		if err != nil {
 			return err
 		}
-		if text := manifest.StaysAt(o.f.subjects[other.key].Deployment); text != "" && one.outcome == storage.Updated {
+		if text := manifest.RollbackNotice(o.f.subjects[other.key].Deployment); text != "" && one.outcome == storage.Updated {
 			o.Problems = append(o.Problems, model.Problem{Path: "deployment/" + other.key, Message: text, Line: thing.Line})
 		}
 		planned.ID = other.key
 		switch {
 		case o.a.isBatch:
-			thing.Others = append(thing.Others, followerPlan{planned.Short(), other.generation})
-		case isPlanned && (planned.Reason != "" || slices.ContainsFunc(planned.Changes, plans.Changes)):
-			thing.Others = append(thing.Others, o.a.show(planned))
+			thing.OtherPlans = append(thing.OtherPlans, dependentPlan{planned.Short(), other.generation})
+		case isPlanned && (planned.Reason != "" || slices.ContainsFunc(planned.Changes, plans.ChangesUnit)):
+			thing.OtherPlans = append(thing.OtherPlans, o.a.show(planned))
 		}
 	}
 	thing.Omitted = o.f.omitted[one.name]
 	if one.outcome == storage.Updated {
-		thing.Rolls = o.rolls[one.name]
+		thing.RolloutCount = o.rolls[one.name]
 	}
 	return nil
 }
 
-// plan plans a deployment, if it is among the subjects.
-func (o *forecast) plan(key string, explain bool) (_ plans.Answer, isPlanned bool, _ error) {
+// plan plans a deployment, if the prediction has selected it for planning.
+func (o *applyAnswerBuilder) plan(key string, explain bool) (_ plans.Answer, isPlanned bool, _ error) {
 	subject, isSubject := o.f.subjects[key]
-	if !isSubject || o.a.onlyJudges {
+	if !isSubject || o.a.onlyValidates {
 		return plans.Answer{}, false, nil
 	}
 	planned, err := plans.Make(o.rq, subject, explain)
-	if slices.ContainsFunc(planned.Changes, plans.Changes) {
+	if slices.ContainsFunc(planned.Changes, plans.ChangesUnit) {
 		o.rolls[subject.Deployment.PackageName]++
 	}
-	// The command line names the deployments outside its files, but leaves their warnings to their own files.
+	// For a deployment outside the batch, the command line shows the plan but no warnings. Those are shown when the
+	// deployment's own file is applied.
 	if o.a.isBatch && !o.a.describes(manifest.KindDeployment, key) {
 		return planned, true, err
 	}
 	if planned.Warning != "" && o.warnsOfPlans {
 		o.warn("deployment/"+key, planned.Warning)
 	}
-	// A dry run has no such warning, because apply uploads modules only after it.
+	// A dry run does not warn about missing modules, because the command line uploads modules only after the dry run.
 	if o.Stored {
 		if missing := plans.MissingModule(o.rq, subject.Functions()); missing != nil {
 			o.warn("deployment/"+key, web.AsModelError(missing).Message)
@@ -189,23 +198,23 @@ func (o *forecast) plan(key string, explain bool) (_ plans.Answer, isPlanned boo
 	return planned, true, err
 }
 
-// show returns the form of a plan that the client gets. It omits what the plan could not know about: clusters that the same
-// manifest adds.
-func (a *application) show(p plans.Answer) any {
-	if a.Detail == manifest.Plans {
+// show returns the form of a plan that the client asked for. If the plan lacks only clusters that the same manifest
+// adds, the response to a manifest's text leaves out that complaint, because the planner could not know them.
+func (a *applyRequest) show(p plans.Answer) any {
+	if a.Detail == manifest.DetailPlans {
 		return p
 	}
 	if a.isBatch {
 		return p.Short()
 	}
-	short := appliedPlan{ID: p.ID, Would: p.Would, Waits: p.Waits, Changes: p.Changes, Group: p.Group, Waves: p.Waves, Held: p.Held}
-	if !a.targets.Supplies(p.UnknownEnvs) {
+	short := appliedPlan{ID: p.ID, Would: p.Would, WaitReason: p.Waits, Changes: p.Changes, Group: p.Group, Waves: p.Waves, HeldClusters: p.Held}
+	if !a.targets.MayFillShortfall(p.UnknownEnvs) {
 		short.Reason, short.Message, short.Shortfall = p.Reason, p.Message, p.Shortfall
 	}
 	return short
 }
 
-func (o *forecast) warnOfClusters(dryRun bool) {
+func (o *applyAnswerBuilder) warnOfClusters(dryRun bool) {
 	for i := range o.a.Clusters {
 		c := &o.a.Clusters[i]
 		texts := c.Ineffective()
@@ -219,16 +228,16 @@ func (o *forecast) warnOfClusters(dryRun bool) {
 }
 
 // warnOfDeployments warns about backups without a destination, and about the collections of other projects.
-func (o *forecast) warnOfDeployments() {
+func (o *applyAnswerBuilder) warnOfDeployments() {
 	var changed []storage.PutDeployment
-	for i := range o.f.things {
-		one := &o.f.things[i]
+	for i := range o.f.objects {
+		one := &o.f.objects[i]
 		put, isDeployment := one.command.(storage.PutDeployment)
 		if isDeployment && one.outcome != storage.Unchanged {
 			changed = append(changed, put)
 		}
 		if isDeployment && storage.AsksForBackups(put.Document) {
-			if err := o.rq.Node.ObjectBackups.Configured(); err != nil {
+			if err := o.rq.Node.ObjectBackups.CheckConfigured(); err != nil {
 				o.warn(one.id(), "backup: "+err.Error())
 			}
 		}
@@ -240,7 +249,7 @@ func (o *forecast) warnOfDeployments() {
 
 // unknownTargets reports targets and other names that match no cluster, either stored or in the
 // manifest.
-func (a *application) unknownTargets(node *web.Node) []model.Problem {
+func (a *applyRequest) unknownTargets(node *web.Node) []model.Problem {
 	if len(a.Deployments) == 0 {
 		return nil
 	}
@@ -254,7 +263,7 @@ func (a *application) unknownTargets(node *web.Node) []model.Problem {
 		if text := known.Warning(slices.DeleteFunc(slices.Clone(d.TargetEnvs), isTarget)); text != "" {
 			problems = append(problems, model.Problem{Path: id, Message: text, Line: a.line(id, "target_envs")})
 		}
-		for _, text := range manifest.UnusedNames(d, isCluster) {
+		for _, text := range manifest.UnusedNameWarnings(d, isCluster) {
 			problems = append(problems, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // readBatch reads a manifest.Batch.
-func (a *application) readBatch(body []byte) error {
+func (a *applyRequest) readBatch(body []byte) error {
 	if err := json.Unmarshal(body, &a.Batch, json.RejectUnknownMembers(true)); err != nil {
 		return web.InvalidField("body", "is no batch of this release: %v", err)
 	}
@@ -24,8 +24,8 @@ func (a *application) readBatch(body []byte) error {
 			return fmt.Errorf("documents[%d]: %w", i, err)
 		}
 	}
-	a.Documents, a.unknown = nil, append(a.unknown, a.Unknown...)
-	for _, name := range a.Earlier.Targets {
+	a.Documents, a.unknown = nil, append(a.unknown, a.UnknownFields...)
+	for _, name := range a.Prior.Targets {
 		a.targets.Add(name, nil)
 	}
 	for i, d := range a.Deletions {
@@ -37,7 +37,7 @@ func (a *application) readBatch(body []byte) error {
 	return nil
 }
 
-func (a *application) addDocument(d manifest.Document) error {
+func (a *applyRequest) addDocument(d manifest.Document) error {
 	var m model.Manifest
 	var name string
 	var unknown []string
@@ -74,29 +74,29 @@ func (a *application) addDocument(d manifest.Document) error {
 	}
 	a.Add(m)
 	a.functions.Add(m)
-	a.at[id] = place{generation: d.Generation, takeOver: d.TakeOver}
+	a.at[id] = objectSource{generation: d.Generation, takeOver: d.TakeOver}
 	return nil
 }
 
 // addDeletions adds the deletions of a batch to the prediction.
-func (f *prediction) addDeletions(rq web.Request, a *application, r storage.Reader) error {
+func (f *prediction) addDeletions(rq web.Request, a *applyRequest, r storage.Reader) error {
 	if len(a.Deletions) == 0 {
 		return nil
 	}
 	packages := a.PackagesByName()
 	for _, d := range a.Deletions {
-		if d.Later {
+		if d.AnnounceOnly {
 			f.leaving[d.Name] = true
 			continue
 		}
-		one := predictedObject{kind: d.Kind, name: d.Name, outcome: storage.Deleted, deletion: manifest.Deleted}
+		one := predictedObject{kind: d.Kind, name: d.Name, outcome: storage.Deleted, deletion: manifest.DeletionDone}
 		document, err := r.Get(one.key())
 		switch {
 		case err != nil:
 		case document == nil:
-			one.deletion = manifest.Absent
+			one.deletion = manifest.DeletionNotFound
 		case d.Kind == manifest.KindPackage:
-			one.command = storage.DeletePackage{Name: d.Name, Cascade: d.Cascade || rq.Node.Live.Load().DeleteCascade}
+			one.command = storage.DeletePackage{Name: d.Name, Cascade: d.Cascade || rq.Node.LiveConfig.Load().DeleteCascade}
 		default:
 			err = one.deleteDeployment(d, document, packages)
 			f.leaving[d.Name] = one.command != nil
@@ -104,7 +104,7 @@ func (f *prediction) addDeletions(rq web.Request, a *application, r storage.Read
 		if err != nil {
 			return err
 		}
-		f.things = append(f.things, one)
+		f.objects = append(f.objects, one)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (f *predictedObject) deleteDeployment(d manifest.Deletion, document []byte,
 		return fmt.Errorf("read %s: %w", f.id(), err)
 	}
 	if d.Package != "" && d.Package != present.PackageName {
-		f.deletion, f.owner = manifest.Foreign, strings.Clone(present.PackageName)
+		f.deletion, f.owner = manifest.DeletionSkippedOtherPackage, strings.Clone(present.PackageName)
 		return nil
 	}
 	f.command = storage.DeleteDeployment{Key: d.Name}
@@ -131,7 +131,7 @@ func (f *predictedObject) deleteDeployment(d manifest.Deletion, document []byte,
 	return nil
 }
 
-// stampOf returns the stamp of a stored deployment, and whether it is being deleted.
+// stampOf returns the resource version and the generation of a stored deployment, and whether it is being deleted.
 func stampOf(r storage.Reader, key string) (_ storage.Stamp, isDeleting bool, _ error) {
 	document, err := r.Get(storage.DeploymentKey(key))
 	if err != nil {
@@ -142,14 +142,14 @@ func stampOf(r storage.Reader, key string) (_ storage.Stamp, isDeleting bool, _ 
 	return stamp, bytes.Contains(system, deletionMark), err
 }
 
-// afterEarlier returns a view in which the packages of earlier batches exist, with their new dependencies. Those batches
-// have been judged, so a rejection here needs no report.
-func (a *application) afterEarlier(rq web.Request, r storage.Reader) storage.Reader {
-	if len(a.Earlier.Packages) == 0 {
+// afterEarlier returns an overlay of r in which the packages of earlier batches exist, with their new dependencies.
+// Those batches have already been checked, so a rejection here is ignored.
+func (a *applyRequest) afterEarlier(rq web.Request, r storage.Reader) storage.Reader {
+	if len(a.Prior.Packages) == 0 {
 		return r
 	}
 	after, machine := storage.NewOverlay(r), rq.Node.NewMachine()
-	for _, p := range a.Earlier.Packages {
+	for _, p := range a.Prior.Packages {
 		put, err := storage.NewPutPackage(model.Package{Name: p.Name, Dependencies: p.Dependencies}, storage.Upsert, 0)
 		if err != nil || web.CheckName(p.Name) != "" {
 			continue
@@ -157,28 +157,28 @@ func (a *application) afterEarlier(rq web.Request, r storage.Reader) storage.Rea
 		put.Force = true
 		request := storage.Request{Command: put}
 		if stored, _ := after.Get(storage.PackageKey(p.Name)); stored == nil { // a stored one keeps its project
-			request.From.Projects, _ = rq.Projects(put)
+			request.From.Projects, _ = rq.ProjectLimit(put)
 		}
 		_, _, _ = machine.Apply(after, rq.Node.Store.Status().AppliedIndex+1, 0, []storage.Proposal{{Request: request, At: rq.Ctx.Time()}})
 	}
 	return after
 }
 
-// tryInProjects completes the judgement of a set before any of it is stored. It tries the changes against what the
-// caller's own view hides, and what earlier batches change: the names that other projects have taken, and the usage
-// that a project's limits apply to. It reveals nothing that the write would not.
-func (f *prediction) tryInProjects(rq web.Request, a *application) error {
-	if len(f.changes(guardNone)) == 0 {
+// tryInProjects is the last check of a set before any of it is stored. It tries the changes on the state of all
+// projects, including what the caller may not see and what earlier batches change. That finds names that other projects
+// have taken, and usage beyond a project's limits. It reveals nothing that the write itself would not.
+func (f *prediction) tryInProjects(rq web.Request, a *applyRequest) error {
+	if len(f.changes(checkNoVersions)) == 0 {
 		return nil
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: f.index}, func(r storage.Reader) error {
 		if hasProjects, err := storage.CountsUsage(r); err != nil || !hasProjects {
 			return err
 		}
 		earlier := storage.NewOverlay(a.afterEarlier(rq, r))
-		for project, usage := range a.Earlier.Usage {
+		for project, usage := range a.Prior.Usage {
 			if err := storage.PutUsage(earlier, project, usage); err != nil {
 				return err
 			}
@@ -195,8 +195,8 @@ func (f *prediction) tryInProjects(rq web.Request, a *application) error {
 // readUsage reads the usage of the projects that the batch writes to.
 func (f *prediction) readUsage(after storage.Reader) error {
 	f.usage = map[string]model.ProjectUsage{}
-	for i := range f.things {
-		one := &f.things[i]
+	for i := range f.objects {
+		one := &f.objects[i]
 		if one.outcome == storage.Unchanged || one.deletion != "" || one.kind == manifest.KindCluster {
 			continue
 		}
@@ -214,11 +214,12 @@ func (f *prediction) readUsage(after storage.Reader) error {
 	return nil
 }
 
-// noteDeletion adds a deletion to the documents of the audit record, which otherwise has only those that were stored.
+// noteDeletion adds a deleted package or deployment to the request's audit record, which otherwise lists only the
+// stored documents.
 func noteDeletion(rq web.Request, c change) {
 	switch c.command.(type) {
 	case storage.DeletePackage, storage.DeleteDeployment:
-		documents, _ := rq.Ctx.UserValue(web.AuditedDocuments{}).([]string)
-		rq.Ctx.SetUserValue(web.AuditedDocuments{}, append(documents, c.what+" (deleted)"))
+		documents, _ := rq.Ctx.UserValue(web.AuditDocumentsKey{}).([]string)
+		rq.Ctx.SetUserValue(web.AuditDocumentsKey{}, append(documents, c.what+" (deleted)"))
 	}
 }

@@ -18,24 +18,26 @@ type change struct {
 	command  storage.Command
 }
 
-// guard says which objects the changes cover, and which of those must still have the version that was read.
-type guard int
+// versionCheck says which objects get a command, and which of those must still have the version that was read.
+type versionCheck int
 
 const (
-	// trial covers also the unchanged objects, because the store judges their projects.
-	trial guard = iota
-	// guardNone is the last resort if status updates keep changing the versions.
-	guardNone
-	// guardSwitches guards clusters and deployments, so that a cordon, a pause or a rollback is not overwritten.
-	guardSwitches
-	// guardAll is for changes that the user has previewed.
-	guardAll
+	// trialRun checks no versions, and includes the unchanged objects, because the state machine checks the caller's
+	// right to their projects.
+	trialRun versionCheck = iota
+	// checkNoVersions writes unconditionally. It is the last resort if status updates keep changing the versions.
+	checkNoVersions
+	// checkClustersAndDeployments checks the versions of clusters and deployments, so that a concurrent cordon, pause
+	// or rollback is not overwritten.
+	checkClustersAndDeployments
+	// checkAllVersions checks the version of every object. It is for changes that the user has previewed.
+	checkAllVersions
 )
 
-// changes returns the commands, in order. Packages and deployments are validated by their combined
-// result and stored atomically. If they are too large for that, they are divided between packages, or
-// else as inParts says. Deletions come last, except those that make way for a package.
-func (f *prediction) changes(g guard) []change {
+// changes returns the commands to commit, in order. Packages and deployments are validated by their combined result,
+// and stored atomically. If they are too large for one command, they are divided by package, and if necessary further
+// by inParts. Deletions come last, except those of deployments whose class an updated package drops.
+func (f *prediction) changes(g versionCheck) []change {
 	var clusters, changes, states, early, late []change
 	var together []storage.Command
 	held := 0
@@ -47,14 +49,14 @@ func (f *prediction) changes(g guard) []change {
 	}
 	for _, group := range f.groups() {
 		group = slices.DeleteFunc(group, func(one *predictedObject) bool {
-			return one.command == nil || g != trial && one.outcome == storage.Unchanged
+			return one.command == nil || g != trialRun && one.outcome == storage.Unchanged
 		})
 		if len(group) == 0 {
 			continue
 		}
 		commands := make([]storage.Command, len(group))
 		for i, one := range group {
-			commands[i] = one.guarded(g)
+			commands[i] = one.withPrecondition(g)
 		}
 		switch first := group[0]; {
 		case first.isEarly:
@@ -67,7 +69,7 @@ func (f *prediction) changes(g guard) []change {
 			states = append(states, change{first.id(), access.RuntimeStates, commands[0]})
 		default:
 			for _, part := range inParts(commands, func(i int) storage.Outcome { return group[i].outcome }) {
-				if held+sizeOf(part...) > plans.MaxTogether {
+				if held+sizeOf(part...) > plans.MaxAtomicWriteBytes {
 					flush()
 				}
 				together, held = append(together, part...), held+sizeOf(part...)
@@ -81,21 +83,22 @@ func (f *prediction) changes(g guard) []change {
 func namesOf(puts []storage.Command) string {
 	names := make([]string, len(puts))
 	for i, command := range puts {
-		names[i] = "deployment/" + web.NameOf(command)
+		names[i] = "deployment/" + web.DocumentNameOf(command)
 		if _, is := command.(storage.PutPackage); is {
-			names[i] = "package/" + web.NameOf(command)
+			names[i] = "package/" + web.DocumentNameOf(command)
 		}
 	}
 	return model.NameList(names)
 }
 
-// groups returns the objects in order. A package and its deployments form one group. So do the members
-// of the rollout groups of a package that the manifest lacks. Every other object is a group of its own.
+// groups returns the objects in order, in lists that should be stored atomically. A package and its deployments form
+// one list. If a package is not in the manifest, its deployments that belong to rollout groups also form one list.
+// Every other object is in a list of its own.
 func (f *prediction) groups() [][]*predictedObject {
 	var groups [][]*predictedObject
 	at := map[string]int{}
-	for i := range f.things {
-		one := &f.things[i]
+	for i := range f.objects {
+		one := &f.objects[i]
 		switch c := one.command.(type) {
 		case storage.PutPackage:
 			at[c.Name] = len(groups)
@@ -113,10 +116,10 @@ func (f *prediction) groups() [][]*predictedObject {
 	return groups
 }
 
-// guarded returns the command with the precondition that g asks for.
-func (f *predictedObject) guarded(g guard) storage.Command {
+// withPrecondition returns the object's command with the version check that g asks for.
+func (f *predictedObject) withPrecondition(g versionCheck) storage.Command {
 	hasSwitches := f.kind == manifest.KindCluster || f.kind == manifest.KindDeployment
-	if g < guardSwitches || g == guardSwitches && (!hasSwitches || f.before == 0) {
+	if g < checkClustersAndDeployments || g == checkClustersAndDeployments && (!hasSwitches || f.before == 0) {
 		return f.command
 	}
 	mode := storage.Upsert
@@ -143,7 +146,8 @@ func (f *predictedObject) guarded(g guard) storage.Command {
 	return f.command
 }
 
-// refused prefixes a rejection with the object's kind and name, as a storage.Together does.
+// refused prefixes the message of a rejection with the object's kind and name, as the rejection of a storage.Together
+// command has them.
 func (c change) refused(err error) error {
 	var kind string
 	switch c.command.(type) {
@@ -158,7 +162,7 @@ func (c change) refused(err error) error {
 	default:
 		return err
 	}
-	refused, name := *web.AsModelError(err), web.NameOf(c.command)
+	refused, name := *web.AsModelError(err), web.DocumentNameOf(c.command)
 	refused.Document, refused.Message = kind+"/"+name, model.About(kind, name)+": "+refused.Message
 	return &refused
 }

@@ -19,13 +19,14 @@ import (
 // stored objects that differ.
 type comparison struct {
 	*prediction
-	a      *application
+	a      *applyRequest
 	r      storage.Reader
 	digest hash.Hash
 }
 
-// compare adds the objects of set to the prediction. It completes them as they will be stored.
-func (f *prediction) compare(a *application, set *manifest.Set, r storage.Reader) (err error) {
+// compare adds the objects of set to the prediction. It also fills in the fields that each object inherits from its
+// stored version.
+func (f *prediction) compare(a *applyRequest, set *manifest.Set, r storage.Reader) (err error) {
 	c := comparison{f, a, r, sha256.New()}
 	for i := 0; i < len(set.Clusters) && err == nil; i++ {
 		err = c.cluster(set.Clusters[i : i+1])
@@ -36,24 +37,25 @@ func (f *prediction) compare(a *application, set *manifest.Set, r storage.Reader
 	for i := 0; i < len(set.Deployments) && err == nil; i++ {
 		err = c.deployment(set.Deployments[i : i+1])
 	}
-	for i := 0; i < len(set.States) && err == nil; i++ {
-		err = c.state(set.States[i])
+	for i := 0; i < len(set.RuntimeStates) && err == nil; i++ {
+		err = c.state(set.RuntimeStates[i])
 	}
-	// Limit the digits to what every ETag parser accepts.
+	// Keep the version to about 18 digits, which every ETag parser accepts.
 	f.version = 1 + binary.BigEndian.Uint64(c.digest.Sum(nil))%1e18
 	return err
 }
 
-// storedObject is the stored version of an object. Its slices belong to the view, and are nil if there is none.
+// storedObject is the stored version of an object: its whole document, and the part that the user wrote. The slices are
+// valid only during the view, and are nil if the object is not stored.
 type storedObject struct {
 	document, user []byte
 	isDeleting     bool
 }
 
-// has reports whether a put of these fields would change nothing.
+// has reports whether storing these user-written fields would change nothing.
 func (s storedObject) has(user []byte) bool { return bytes.Equal(s.user, user) && !s.isDeleting }
 
-// read begins the prediction for an object.
+// read reads the stored version of an object, adds it to the digest, and returns the start of the object's prediction.
 func (c comparison) read(kind, name string) (one predictedObject, stored storedObject, err error) {
 	one = predictedObject{kind: kind, name: name}
 	if stored.document, err = c.r.Get(one.key()); err != nil || stored.document == nil {
@@ -71,7 +73,8 @@ func (c comparison) read(kind, name string) (one predictedObject, stored storedO
 	return one, stored, err
 }
 
-// finish adds an object whose command stores the fields user. wanted is the object itself.
+// finish decides the outcome for an object, computes its diff, and adds it to the prediction. wanted is the object to
+// store, and user is the encoding of its user-written fields.
 func finish[T any](c comparison, one predictedObject, stored storedObject, user []byte, wanted T, parse func([]byte) (T, error), encode func(T) ([]byte, error)) error {
 	one.outcome = storage.Updated
 	switch expected := c.a.at[one.id()].generation; {
@@ -84,28 +87,29 @@ func finish[T any](c comparison, one predictedObject, stored storedObject, user 
 		one.outcome = storage.Created
 	}
 	var err error
-	if one.outcome != storage.Unchanged && (!c.a.isBatch || c.a.Detail == manifest.Diffs) {
+	if one.outcome != storage.Unchanged && (!c.a.isBatch || c.a.Detail == manifest.DetailDiffs) {
 		names := [2]string{"stored/" + one.id(), "text/" + one.id()}
 		if c.a.isBatch {
 			names = [2]string{"server/" + one.id(), "file/" + one.id()}
 		}
 		one.diff, err = manifest.DiffOf(names, bytes.Clone(stored.document), wanted, parse, encode)
 	}
-	c.things = append(c.things, one)
+	c.objects = append(c.objects, one)
 	return err
 }
 
-// keepSwitches keeps the stored switches of the one object in set.
+// keepSwitches copies a stored pause, cordon or drain into the only object of set, so that applying a file does not
+// undo it.
 func (c comparison) keepSwitches(set manifest.Set, stored manifest.Stored) error {
-	kept, err := set.KeepSwitches(context.Background(), stored, func(_, _ model.Deployment) error { return nil })
+	kept, err := set.KeepManualState(context.Background(), stored, func(_, _ model.Deployment) error { return nil })
 	c.kept = append(c.kept, kept...)
 	return err
 }
 
 func (c comparison) cluster(alone []model.Cluster) error {
-	wanted, view := &alone[0], web.StoredIn{Reader: c.r}
+	wanted, view := &alone[0], web.StoredDocuments{Reader: c.r}
 	one, stored, err := c.read(manifest.KindCluster, wanted.Name)
-	if err == nil && !c.a.Exact {
+	if err == nil && !c.a.OverwriteManualState {
 		err = c.keepSwitches(manifest.Set{Clusters: alone}, view)
 	}
 	if err != nil {
@@ -114,7 +118,7 @@ func (c comparison) cluster(alone []model.Cluster) error {
 	wanted.ManagedBy = model.ManagedByAPI
 	if stored.document == nil {
 		wanted.KeepWindow(model.Cluster{})
-	} else if err := c.followCluster(stored, wanted); err != nil {
+	} else if err := c.inheritFromCluster(stored, wanted); err != nil {
 		return err
 	}
 	command, err := storage.NewPutCluster(*wanted, storage.Upsert, 0)
@@ -128,20 +132,21 @@ func (c comparison) cluster(alone []model.Cluster) error {
 	return finish(c, one, stored, command.Document, *wanted, model.ParseCluster, manifest.EncodeCluster)
 }
 
-// followCluster gives a cluster what it inherits from the stored one, which depends on that one's manager.
-func (c comparison) followCluster(stored storedObject, wanted *model.Cluster) error {
+// inheritFromCluster copies into wanted the fields that it inherits from the stored cluster. If the stored cluster
+// comes from the nodes' configuration, most changes are refused.
+func (c comparison) inheritFromCluster(stored storedObject, wanted *model.Cluster) error {
 	present, err := model.ParseCluster(bytes.Clone(stored.document))
 	if err != nil {
 		return fmt.Errorf("read cluster/%s: %w", wanted.Name, err)
 	}
-	if c.a.Exact { // otherwise they came with the switches
+	if c.a.OverwriteManualState { // otherwise they came with the switches
 		wanted.KeepDetected(present)
 		wanted.KeepWindow(present)
 	}
 	if present.ManagedBy == model.ManagedByConfig {
-		return OnlySwitched(present, wanted)
+		return CheckConfiguredClusterChange(present, wanted)
 	}
-	left, err := LeftBehind(c.r, present, *wanted)
+	left, err := AddressChangeWarning(c.r, present, *wanted)
 	if left != "" {
 		c.warn(c.a, "cluster/"+wanted.Name, left)
 	}
@@ -171,7 +176,7 @@ func (c comparison) deployment(alone []model.Deployment) error {
 	command, err := storage.NewPutDeployment(*wanted, storage.Upsert, 0)
 	mayMove := false
 	if err == nil && stored.document != nil && !stored.has(command.Document) {
-		if mayMove, err = c.followDeployment(&one, stored, alone); err == nil {
+		if mayMove, err = c.inheritFromDeployment(&one, stored, alone); err == nil {
 			command, err = storage.NewPutDeployment(*wanted, storage.Upsert, 0)
 		}
 	}
@@ -183,9 +188,10 @@ func (c comparison) deployment(alone []model.Deployment) error {
 	return finish(c, one, stored, command.Document, *wanted, model.ParseDeployment, model.EncodeDeployment)
 }
 
-// followDeployment gives a deployment what it inherits from the stored one, and notes what the change ends. It reports
-// whether the deployment may move to another package: two teams that use one key must not overwrite each other.
-func (c comparison) followDeployment(one *predictedObject, stored storedObject, alone []model.Deployment) (mayMove bool, _ error) {
+// inheritFromDeployment copies into a deployment the fields that it inherits from its stored version. It also notes if
+// the write ends a rollback or the collection of changes. It reports whether the deployment may move to another
+// package; that is restricted so that two teams that use the same key do not overwrite each other.
+func (c comparison) inheritFromDeployment(one *predictedObject, stored storedObject, alone []model.Deployment) (mayMove bool, _ error) {
 	wanted := &alone[0]
 	present, err := model.ParseDeployment(bytes.Clone(stored.document))
 	if err != nil {
@@ -194,12 +200,12 @@ func (c comparison) followDeployment(one *predictedObject, stored storedObject, 
 	if wanted.PinnedTo() == 0 {
 		one.endsRollback = present.PinnedTo()
 	}
-	if text := manifest.EndOfCollecting(&present, wanted); text != "" {
+	if text := manifest.ChangeCollectionWarning(&present, wanted); text != "" {
 		c.warn(c.a, one.id(), text)
 	}
 	wanted.KeepPinnedClass(&present)
-	if !c.a.Exact {
-		if err := c.keepSwitches(manifest.Set{Deployments: alone}, web.StoredIn{Reader: c.r}); err != nil {
+	if !c.a.OverwriteManualState {
+		if err := c.keepSwitches(manifest.Set{Deployments: alone}, web.StoredDocuments{Reader: c.r}); err != nil {
 			return false, err
 		}
 	}
@@ -207,10 +213,10 @@ func (c comparison) followDeployment(one *predictedObject, stored storedObject, 
 	if mayMove || !c.a.isBatch || present.PackageName == wanted.PackageName || stored.isDeleting {
 		return mayMove, nil
 	}
-	// The store refuses this too, but does not know the flag.
+	// The store would refuse this too, but its message can't name the command line's flag for taking a deployment over.
 	owner, err := c.r.Get(storage.PackageKey(present.PackageName))
 	if owner != nil {
-		err = manifest.OwnedByAnother(&present, wanted)
+		err = manifest.OwnedByOtherPackageError(&present, wanted)
 	}
 	return false, err
 }
@@ -228,8 +234,8 @@ func (c comparison) state(wanted model.RuntimeState) error {
 	return finish(c, one, stored, command.Document, wanted, model.ParseRuntimeState, model.EncodeRuntimeState)
 }
 
-// LeftBehind returns a warning if a cluster with units gets another address, and otherwise "".
-func LeftBehind(r storage.Reader, present, wanted model.Cluster) (string, error) {
+// AddressChangeWarning returns a warning if a cluster with units gets another address, and otherwise "".
+func AddressChangeWarning(r storage.Reader, present, wanted model.Cluster) (string, error) {
 	if present.BaseURL == wanted.BaseURL {
 		return "", nil
 	}
@@ -241,9 +247,9 @@ func LeftBehind(r storage.Reader, present, wanted model.Cluster) (string, error)
 		units, present.BaseURL), nil
 }
 
-// OnlySwitched refuses any change to a cluster from the configuration, except cordoning,
-// draining and its window.
-func OnlySwitched(present model.Cluster, c *model.Cluster) error {
+// CheckConfiguredClusterChange refuses any change to a cluster that comes from the nodes' configuration, except a
+// change of its cordon, its drain or its window.
+func CheckConfiguredClusterChange(present model.Cluster, c *model.Cluster) error {
 	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
 	present.Cordoned, present.Draining = c.Cordoned, c.Draining

@@ -16,22 +16,24 @@ type prediction struct {
 	index uint64
 	// version is a hash of the user-written fields of all stored objects that the manifest names.
 	version uint64
-	things  []predictedObject
-	// unchanged has KIND/NAME of the objects that are stored as they are, and leaving the keys of deleted deployments.
+	objects []predictedObject
+	// unchanged holds the KIND/NAME of each object that the write does not change. leaving holds the keys of the
+	// deployments that are deleted with the write, or soon after it.
 	unchanged, leaving map[string]bool
-	kept               []manifest.Kept
-	// doubts are problems that do not prevent storing, such as values that no cluster can run. holds are about groups that
-	// hold their releases, and mistakes are those that judge has not refused.
-	doubts, holds, mistakes []model.Problem
-	review                  *plans.Review
-	// subjects are the deployments to plan, by key. followers has, for each package, its deployments outside the
-	// manifest. omitted counts, per package, those that are no subjects because there are too many.
-	subjects  map[string]plans.Subject
-	followers map[string][]follower
-	omitted   map[string]int
-	// effects holds what the write to each cluster causes.
+	kept               []manifest.KeptState
+	// None of these problems prevents the write. warnings are general ones, such as values that no cluster can run.
+	// groupWarnings are about groups whose rollouts would be blocked. mistakes are the likely mistakes that
+	// checkMistakes has not refused.
+	warnings, groupWarnings, mistakes []model.Problem
+	review                            *plans.Review
+	// subjects are the deployments to plan, by key. dependents lists, for each package, its deployments that are not in
+	// the manifest. omitted counts, for each package, the deployments that are not planned because there are too many.
+	subjects   map[string]plans.Subject
+	dependents map[string][]dependentDeployment
+	omitted    map[string]int
+	// effects holds the consequences of the write to each cluster, by the cluster's name.
 	effects map[string]model.ClusterEffects
-	// usage is that of the projects after the write, for the next batch.
+	// usage holds each project's usage after the write. The client sends it back with the next batch.
 	usage map[string]model.ProjectUsage
 	// rejected is the command that the store would reject.
 	rejected storage.Command
@@ -40,17 +42,19 @@ type prediction struct {
 // predictedObject is the predicted outcome for one object.
 type predictedObject struct {
 	kind, name string
-	// command is nil for a deletion that has nothing to do.
+	// command is nil for a deletion that would delete nothing.
 	command storage.Command
 	outcome storage.Outcome
-	// before is the stored version, or 0 if there is none. stamp is the one after the write, once that was tried.
+	// before is the stored resource version, or 0 if the object is new. stamp holds the version and the generation
+	// after the write, once the write has been tried on an overlay.
 	before uint64
 	stamp  storage.Stamp
 	diff   string
-	// endsRollback is the revision to which the stored deployment is pinned, if the write ends that.
+	// endsRollback is the revision to which a rollback has pinned the stored deployment, if this write removes the pin.
 	endsRollback uint64
-	// deletion is the outcome of a deletion, and owner the package of a deployment that it keeps. isEarly means that the
-	// deletion makes way for a package that drops its class.
+	// deletion is the outcome of a deletion, or "" for other writes. owner is the package of a deployment that is not
+	// deleted because it belongs to another package. isEarly means that the deployment must be deleted before its
+	// package is stored, because the package drops its class.
 	deletion, owner string
 	isEarly         bool
 }
@@ -69,18 +73,18 @@ func (f *predictedObject) key() []byte {
 	return storage.RuntimeStateKey(f.name)
 }
 
-// follower is a deployment outside the manifest whose package is in it.
-type follower struct {
+// dependentDeployment is a deployment outside the manifest whose package is in it.
+type dependentDeployment struct {
 	key        string
 	generation uint64
 }
 
-func (f *prediction) warn(a *application, id, text string) {
-	f.doubts = append(f.doubts, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
+func (f *prediction) warn(a *applyRequest, id, text string) {
+	f.warnings = append(f.warnings, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
 }
 
 // predict reads the stored state, and runs the changes on an overlay of it.
-func predict(rq web.Request, a *application) (*prediction, error) {
+func predict(rq web.Request, a *applyRequest) (*prediction, error) {
 	if rq.Node.NewMachine == nil || rq.Node.PlanInput == nil {
 		return nil, plans.ErrNoPlans()
 	}
@@ -88,24 +92,25 @@ func predict(rq web.Request, a *application) (*prediction, error) {
 	info, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		*f = prediction{
 			unchanged: map[string]bool{}, leaving: map[string]bool{}, subjects: map[string]plans.Subject{},
-			followers: map[string][]follower{}, omitted: map[string]int{}, effects: map[string]model.ClusterEffects{},
+			dependents: map[string][]dependentDeployment{}, omitted: map[string]int{}, effects: map[string]model.ClusterEffects{},
 		}
-		return f.look(rq, a, a.afterEarlier(rq, r))
+		return f.compute(rq, a, a.afterEarlier(rq, r))
 	})
 	f.index = info.Index
 	return f, f.explainProject(rq, err)
 }
 
-// explainProject gives a rejection because of an object's project the words that the write would have.
+// explainProject replaces a rejection that is due to an object's project with the error that the real write would
+// return.
 func (f *prediction) explainProject(rq web.Request, err error) error {
 	if f.rejected != nil && model.CodeOf(err) == model.CodeForbidden {
-		return rq.Foreign(f.rejected)
+		return rq.WrongProjectError(f.rejected)
 	}
 	return err
 }
 
-func (f *prediction) look(rq web.Request, a *application, r storage.Reader) error {
-	set, stored := a.Set, web.StoredIn{Reader: r}
+func (f *prediction) compute(rq web.Request, a *applyRequest, r storage.Reader) error {
+	set, stored := a.Set, web.StoredDocuments{Reader: r}
 	// Work on copies: the values that are kept depend on the stored state, which may differ on the
 	// next call.
 	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
@@ -116,19 +121,19 @@ func (f *prediction) look(rq web.Request, a *application, r storage.Reader) erro
 	if len(added) > 0 && !a.force {
 		return model.Invalid(added)
 	}
-	for _, doubt := range set.Doubts {
+	for _, doubt := range set.UnrunnableDocuments {
 		for _, p := range doubt.Problems {
 			if a.isBatch {
 				p.Message = "no cluster can run this: " + p.Message
 			}
-			f.doubts = append(f.doubts, p)
+			f.warnings = append(f.warnings, p)
 		}
 	}
-	f.doubts = append(f.doubts, a.functions.StoredProblems(context.Background(), stored)...)
+	f.warnings = append(f.warnings, a.functions.StoredProblems(context.Background(), stored)...)
 	if err := f.compare(a, &set, r); err != nil {
 		return a.locate(err)
 	}
-	if f.holds, err = plans.GroupProblems(rq.Node, r, set); err != nil {
+	if f.groupWarnings, err = plans.GroupProblems(rq.Node, r, set); err != nil {
 		return a.withLines(err)
 	}
 	if err := f.addDeletions(rq, a, r); err != nil {
@@ -141,17 +146,17 @@ func (f *prediction) look(rq web.Request, a *application, r storage.Reader) erro
 	if err != nil {
 		return err
 	}
-	for i := range f.things {
-		if err := f.things[i].readOutcome(after); err != nil {
+	for i := range f.objects {
+		if err := f.objects[i].readOutcome(after); err != nil {
 			return err
 		}
 	}
 	return f.collect(a, after)
 }
 
-// try runs the changes on an overlay of r, and returns that.
-func (f *prediction) try(rq web.Request, a *application, r storage.Reader) (storage.Reader, error) {
-	changes := f.changes(trial)
+// try runs the changes on an overlay of r, and returns the overlay.
+func (f *prediction) try(rq web.Request, a *applyRequest, r storage.Reader) (storage.Reader, error) {
+	changes := f.changes(trialRun)
 	commands := make([]storage.Command, len(changes))
 	for i, c := range changes {
 		if err := refuseLarge(c.command); err != nil {
@@ -159,12 +164,12 @@ func (f *prediction) try(rq web.Request, a *application, r storage.Reader) (stor
 		}
 		commands[i] = c.command
 	}
-	for _, c := range f.changes(guardNone) {
+	for _, c := range f.changes(checkNoVersions) {
 		if err := rq.Node.CheckLevel(c.command); err != nil {
 			return nil, err
 		}
 	}
-	after, results, err := pretend(rq, r, commands)
+	after, results, err := applyToOverlay(rq, r, commands)
 	if err != nil && len(results) < len(changes) {
 		failed := changes[len(results)]
 		if e := web.AsModelError(err); e.Code == model.CodeForbidden && len(e.Problems) == 0 && mayWrite(rq, failed.command) {
@@ -177,11 +182,12 @@ func (f *prediction) try(rq web.Request, a *application, r storage.Reader) (stor
 
 // mayWrite reports whether the caller may write in the project that the request names.
 func mayWrite(rq web.Request, command storage.Command) bool {
-	_, err := rq.Projects(command)
+	_, err := rq.ProjectLimit(command)
 	return err == nil
 }
 
-// readOutcome reads an object's stamp after the write. The store has the last word on whether that is a change.
+// readOutcome reads an object's version and generation from the state after the write. If the version has not changed,
+// it corrects the outcome to unchanged.
 func (f *predictedObject) readOutcome(after storage.Reader) error {
 	if f.deletion != "" || f.outcome == storage.Unchanged {
 		return nil
@@ -196,24 +202,25 @@ func (f *predictedObject) readOutcome(after storage.Reader) error {
 	return err
 }
 
-// collect reads the deployments to plan: those that change, which judge may need, and some of the others.
-func (f *prediction) collect(a *application, after storage.Reader) error {
-	subjects, spare := plans.NewSubjects(after), plans.MaxPackagePlans
+// collect reads the deployments to plan. These are all deployments that change, which checkMistakes may need, and as
+// many of the others as the response should show.
+func (f *prediction) collect(a *applyRequest, after storage.Reader) error {
+	subjects, spare := plans.NewSubjectReader(after), plans.MaxPackagePlans
 	read := func(key, would, lose string) error {
 		subject, err := subjects.Read(key)
-		subject.Would, subject.Lose = would, lose
+		subject.Would, subject.LoseObjectsHint = would, lose
 		f.subjects[key] = subject
 		return err
 	}
-	for _, one := range f.things {
+	for _, one := range f.objects {
 		put, isDeployment := one.command.(storage.PutDeployment)
 		if !isDeployment {
 			continue
 		}
 		isAffected := one.outcome != storage.Unchanged || a.describes(manifest.KindPackage, put.Package) && !f.unchanged["package/"+put.Package]
 		switch {
-		case isAffected, a.Detail == manifest.Plans:
-		case a.Detail == manifest.Diffs, a.onlyJudges:
+		case isAffected, a.Detail == manifest.DetailPlans:
+		case a.Detail == manifest.DetailDiffs, a.onlyValidates:
 			continue
 		case spare == 0:
 			f.omitted[put.Package]++
@@ -221,22 +228,22 @@ func (f *prediction) collect(a *application, after storage.Reader) error {
 		default:
 			spare--
 		}
-		if err := read(one.name, wouldWord(one.outcome), loseByApply); err != nil {
+		if err := read(one.name, wouldWord(one.outcome), loseObjectsApplyHint); err != nil {
 			return err
 		}
 	}
-	for _, one := range f.things {
-		if one.kind != manifest.KindPackage || one.deletion != "" || a.onlyJudges || one.outcome != storage.Updated && a.Detail != manifest.Plans {
+	for _, one := range f.objects {
+		if one.kind != manifest.KindPackage || one.deletion != "" || a.onlyValidates || one.outcome != storage.Updated && a.Detail != manifest.DetailPlans {
 			continue
 		}
-		if err := f.collectFollowers(a, after, one.name, read); err != nil {
+		if err := f.collectDependents(a, after, one.name, read); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *prediction) collectFollowers(a *application, after storage.Reader, pkg string, read func(key, would, lose string) error) error {
+func (f *prediction) collectDependents(a *applyRequest, after storage.Reader, pkg string, read func(key, would, lose string) error) error {
 	return storage.ByPackage.Scan(after, pkg, "", func(key string) (bool, error) {
 		if a.describes(manifest.KindDeployment, key) {
 			return true, nil
@@ -245,29 +252,30 @@ func (f *prediction) collectFollowers(a *application, after storage.Reader, pkg 
 		if err != nil || isDeleting {
 			return true, err
 		}
-		f.followers[pkg] = append(f.followers[pkg], follower{key, stamp.Generation})
-		if len(f.followers[pkg]) > plans.MaxPackagePlans {
+		f.dependents[pkg] = append(f.dependents[pkg], dependentDeployment{key, stamp.Generation})
+		if len(f.dependents[pkg]) > plans.MaxPackagePlans {
 			f.omitted[pkg]++
 			return true, nil
 		}
-		return true, read(key, plans.WouldNothing, loseLater(key)) // apply can allow a loss only for the deployments in its files
+		return true, read(key, plans.WouldNothing, loseObjectsResumeHint(key)) // apply can allow a loss only for the deployments in its files
 	})
 }
 
-// judge refuses the mistakes that the application adds, and keeps the warnings about the others.
-func (f *prediction) judge(rq web.Request, a *application) error {
+// checkMistakes refuses the likely mistakes that the request adds to the stored state, and keeps warnings about the
+// mistakes that it does not refuse.
+func (f *prediction) checkMistakes(rq web.Request, a *applyRequest) error {
 	found, err := f.review.Finish(rq, f.index, func(key string) (plans.Subject, error) { return f.subjects[key], nil })
 	if err != nil {
 		return err
 	}
 	var findings []plans.Finding
-	for _, m := range manifest.Misspelt(a.unknown) {
+	for _, m := range manifest.MisspelledFields(a.unknown) {
 		findings = append(findings, plans.Finding{Mistake: m})
 	}
 	var excused []string
-	if a.Exported {
+	if a.FromExport {
 		excused = exportedMistakes
 	}
-	f.mistakes, err = decide(rq, append(findings, found...), excused)
+	f.mistakes, err = refuseFindings(rq, append(findings, found...), excused)
 	return err
 }

@@ -18,7 +18,7 @@ import (
 // too many, they go first, because they have the policy. The members of groups that change always
 // stay with each other, and with a package that changes.
 func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]storage.Command {
-	if sizeOf(all...) <= plans.MaxTogether {
+	if sizeOf(all...) <= plans.MaxAtomicWriteBytes {
 		return [][]storage.Command{all}
 	}
 	var pkg, members, updated, others []storage.Command
@@ -35,7 +35,7 @@ func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]s
 		}
 	}
 	parts := [][]storage.Command{slices.Concat(pkg, members, updated)}
-	if sizeOf(parts[0]...) > plans.MaxTogether {
+	if sizeOf(parts[0]...) > plans.MaxAtomicWriteBytes {
 		parts = append(slices.Collect(slices.Chunk(updated, 1)), slices.Concat(pkg, members))
 		if len(pkg) > 0 && outcomeOf(0) == storage.Unchanged {
 			parts = append(parts[:len(parts)-1], pkg, members)
@@ -51,12 +51,13 @@ func isMember(command storage.Command) bool {
 	return is && bytes.Contains(d.Document, storage.GroupMark)
 }
 
-// refuseLarge refuses a part that inParts could not divide, because that would split a release of a group.
+// refuseLarge refuses a part that is too large for one log entry. inParts leaves such a part whole if dividing it would
+// split the release of a group.
 func refuseLarge(command storage.Command) error {
 	part, is := command.(storage.Together)
-	if size := sizeOf(part.Commands...); is && size > plans.MaxTogether {
+	if size := sizeOf(part.Commands...); is && size > plans.MaxAtomicWriteBytes {
 		return web.InvalidField("rollout.group", "a package and the members of its groups that change are stored in one write; that would have %d KiB, and the limit is %d KiB; "+
-			"apply the package and each group separately, as separate releases", (size+1023)>>10, plans.MaxTogether>>10)
+			"apply the package and each group separately, as separate releases", (size+1023)>>10, plans.MaxAtomicWriteBytes>>10)
 	}
 	return nil
 }
@@ -81,15 +82,15 @@ func sizeOf(commands ...storage.Command) (size int) {
 	for _, command := range commands {
 		switch c := command.(type) {
 		case storage.PutPackage:
-			size += len(c.Document) + len(c.Name) + plans.AroundDocument
+			size += len(c.Document) + len(c.Name) + plans.DocumentOverheadBytes
 		case storage.PutDeployment:
-			size += len(c.Document) + len(c.Key) + plans.AroundDocument
+			size += len(c.Document) + len(c.Key) + plans.DocumentOverheadBytes
 		}
 	}
 	return size
 }
 
-// asOne returns the command that makes the writes of a part.
+// asOne returns a single command that makes all writes of a part atomically.
 func asOne(part []storage.Command) storage.Command {
 	if len(part) == 1 {
 		return part[0]
@@ -99,8 +100,8 @@ func asOne(part []storage.Command) storage.Command {
 
 // storeTogether stores a package and its embedded deployments, see inParts.
 func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre web.Precondition) error {
-	// A write of several documents has one result, and the leader changes them again at once. So the
-	// outcome of each comes from a comparison before the write.
+	// A command with several documents has only one result, and the leader changes the documents again right after the
+	// write. So the outcome for each document comes from a comparison before the write.
 	expected, err := web.Query(rq, func(r storage.Reader) ([]expectation, error) { return expect(r, cmd, embedded) })
 	if err != nil {
 		return err
@@ -115,9 +116,9 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		if d, is := part[0].(storage.PutDeployment); is {
 			what = "deployment " + d.Key
 		}
-		switch last, err = rq.Apply(asOne(part), web.RequestID(key, what)); {
+		switch last, err = rq.Apply(asOne(part), web.CommandID(key, what)); {
 		case err != nil && i == 0:
-			return pre.Explain(err)
+			return pre.TranslateError(err)
 		case err != nil:
 			e := *web.AsModelError(err)
 			e.Message = fmt.Sprintf("package %q is stored only in part, without %s: %s", cmd.Name, cmp.Or(what, "its own document"), e.Message)
@@ -133,22 +134,25 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	plans.WarnVolumes(rq, last.Index, embedded...)
 	stored := make([]storedDeployment, len(embedded))
 	for i, c := range embedded {
-		stored[i] = storedDeployment{c.Key, web.OutcomeWord(expected[i+1].outcome), expected[i+1].stamp.Generation}
+		stored[i] = storedDeployment{c.Key, web.OutcomeText(expected[i+1].outcome), expected[i+1].stamp.Generation}
 	}
 	outcome := expected[0].outcome
-	return rq.AnswerJSON(web.CreatedOr200(outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), cmd.Name, web.OutcomeWord(outcome), stored)))
+	return rq.AnswerJSON(web.CreatedOr200(outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), cmd.Name, web.OutcomeText(outcome), stored)))
 }
 
-// deletionMark is in the system line of a deployment that is being deleted.
+// deletionMark is the text to search for in the first line of a stored deployment, which has the fields that the system
+// writes. It is there while the deployment is being deleted.
 var deletionMark = []byte(`"deletion_requested_at":"`)
 
-// expectation is what a write will do to a document. The generation in stamp is that after the write.
+// expectation is the predicted outcome of writing a document. The generation in stamp is the generation after the
+// write.
 type expectation struct {
 	outcome storage.Outcome
 	stamp   storage.Stamp
 }
 
-// expect compares a package and its embedded deployments with the stored ones. The package comes first.
+// expect predicts the outcomes of writing a package and its embedded deployments, by comparing them with the stored
+// documents. The first result is for the package.
 func expect(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDeployment) ([]expectation, error) {
 	keys, documents := [][]byte{storage.PackageKey(cmd.Name)}, [][]byte{cmd.Document}
 	for _, c := range embedded {

@@ -49,7 +49,7 @@ func TestPartsKeepAGroupWhole(t *testing.T) {
 		for _, part := range inParts(all, outcomeOf) {
 			var own []string
 			for _, command := range part {
-				own = append(own, web.NameOf(command))
+				own = append(own, web.DocumentNameOf(command))
 			}
 			if refuseLarge(asOne(part)) != nil {
 				own = []string{"refused"}

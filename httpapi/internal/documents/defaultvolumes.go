@@ -9,15 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// keepDefaultVolumes takes persistent: false from the classes that have a volume by default. The platform's clients
-// write false for an absent value, so from them it does not mean that the objects should leave their volume.
+// keepDefaultVolumes removes "persistent: false" from each class whose deployments have a volume by default. The
+// platform's clients send false for an absent value, so from them false does not mean that the objects should move off
+// their volume.
 func keepDefaultVolumes(rq web.Request, pkg *model.Package) error {
 	saysFalse := func(c model.Class) bool { return !c.LeavesOutPersistent() && !c.IsPersistent() }
 	if !slices.ContainsFunc(pkg.Classes, saysFalse) {
 		return nil
 	}
 	onVolume := map[string]bool{}
-	_, err := rq.Look(storage.ReadOptions{}, func(r storage.Reader) error {
+	_, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) error {
 		err := storage.ByPackage.Scan(r, pkg.Name, "", func(key string) (bool, error) {
 			d, _, err := web.ReadDeployment(r, key)
 			if d.Defaults.Volume && d.VolumeClaim != "" {
@@ -28,7 +29,7 @@ func keepDefaultVolumes(rq web.Request, pkg *model.Package) error {
 		if err != nil || len(onVolume) == 0 {
 			return err
 		}
-		stored, err := web.StoredIn{Reader: r}.GetPackage(context.Background(), pkg.Name)
+		stored, err := web.StoredDocuments{Reader: r}.GetPackage(context.Background(), pkg.Name)
 		for _, class := range stored.Classes {
 			onVolume[class.Key] = onVolume[class.Key] && class.LeavesOutPersistent()
 		}

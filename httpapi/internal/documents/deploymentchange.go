@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Members are the stored deployments that a request changes. The one in its path comes first, and the others are sorted
-// by key.
+// Members are the stored deployments that a request changes: one deployment, or all members of its group. The
+// deployment in the request path comes first, and the others are sorted by key.
 type Members []*model.Deployment
 
 // Keys returns the sorted keys of a group's members, or nil for a deployment that is in no group.
@@ -44,8 +44,8 @@ func ChangeDeployment(rq web.Request, what string, change func(r storage.Reader,
 	return *members[0], res, nil
 }
 
-// ChangeGroup is ChangeDeployment for all members of the deployment's group, in one write. If-Match, and the result's
-// version and generation, are those of the deployment in the path.
+// ChangeGroup is like ChangeDeployment, but changes all members of the deployment's group in one write. If-Match, and
+// the result's version and generation, refer to the deployment in the request path.
 func ChangeGroup(rq web.Request, what string, change groupChange) (Members, storage.Result, error) {
 	return changeMembers(rq, what, ReadMembers, change)
 }
@@ -58,9 +58,9 @@ func changeMembers(rq web.Request, what string, read membersReader, change group
 	for attempt := 1; ; attempt++ {
 		c, err := prepareChange(rq, read, change)
 		if err != nil {
-			return nil, storage.Result{}, pre.Explain(err)
+			return nil, storage.Result{}, pre.TranslateError(err)
 		}
-		version, err := c.guard(rq, what, pre, attempt)
+		version, err := c.requiredVersion(rq, what, pre, attempt)
 		if err != nil {
 			return nil, storage.Result{}, err
 		}
@@ -69,10 +69,11 @@ func changeMembers(rq web.Request, what string, read membersReader, change group
 			rq.SetETag(res.ResourceVersion)
 			return c.members, res, nil
 		}
-		// If the client's version has matched, another member may be the one that has changed.
+		// Retry if the client sent no If-Match, or if its version matched and the conflict may come from another member
+		// of the group.
 		mayRetry := pre.Version == 0 || len(c.members) > 1 && version == c.members[0].ResourceVersion
-		if !mayRetry || attempt == web.MaxChanges || model.CodeOf(err) != model.CodeFailedPrecondition {
-			return nil, res, pre.Explain(err)
+		if !mayRetry || attempt == web.MaxUpdateAttempts || model.CodeOf(err) != model.CodeFailedPrecondition {
+			return nil, res, pre.TranslateError(err)
 		}
 	}
 }
@@ -80,7 +81,8 @@ func changeMembers(rq web.Request, what string, read membersReader, change group
 // preparedChange holds deployments as they would be after a change.
 type preparedChange struct {
 	members Members
-	// puts store them, each guarded by the version that was read. changes says which of them differ from the stored ones.
+	// puts has the command that stores each member, on the condition that the member still has the version that was
+	// read. changes says which members differ from their stored version.
 	puts    []storage.PutDeployment
 	changes []bool
 }
@@ -120,20 +122,21 @@ func putsOf(members Members) (puts []storage.PutDeployment, _ error) {
 	return puts, nil
 }
 
-// guard returns the version that the first member must have. The store can't recognize the repeat of a group's write,
-// because that has the new versions of the other members. So a repeat that finds its work done ignores If-Match.
-func (c preparedChange) guard(rq web.Request, what string, pre web.Precondition, attempt int) (uint64, error) {
+// requiredVersion returns the version that the first member must have at the write. The store can't recognize a retried
+// write of a group, because the retry carries the new versions of the other members. So If-Match is ignored for a retry
+// whose change is already stored.
+func (c preparedChange) requiredVersion(rq web.Request, what string, pre web.Precondition, attempt int) (uint64, error) {
 	read := c.members[0].ResourceVersion
 	if len(c.members) > 1 && pre.Version != 0 && attempt == 1 {
-		begun, err := BegunBefore(rq, fmt.Sprintf("%s of %s@%d", what, c.members[0].Key, pre.Version))
+		begun, err := FirstAttemptIndex(rq, fmt.Sprintf("%s of %s@%d", what, c.members[0].Key, pre.Version))
 		if err != nil || begun != 0 && read > begun && !slices.Contains(c.changes, true) {
 			return read, err
 		}
 	}
-	return cmp.Or(pre.Pick(read), read), nil
+	return cmp.Or(pre.ExpectedVersion(read), read), nil
 }
 
-// commands returns the puts. The first member must have the given version.
+// commands returns the commands that store the members. The command for the first member requires the given version.
 func (c preparedChange) commands(version uint64) (all []storage.Command) {
 	c.puts[0].IfMatch = version
 	for _, put := range c.puts {
@@ -147,7 +150,7 @@ func (c preparedChange) store(rq web.Request, key, what string, version uint64) 
 	for _, put := range c.puts[1:] {
 		what += fmt.Sprintf(" %s@%d", put.Key, put.IfMatch)
 	}
-	res, err := rq.Apply(asOne(c.commands(version)), web.ChangeID(key, what, version))
+	res, err := rq.Apply(asOne(c.commands(version)), web.UpdateCommandID(key, what, version))
 	if len(c.members) > 1 { // the result of several writes describes none of them
 		res.ResourceVersion, res.Generation = version, c.members[0].Generation
 		if c.changes[0] {
@@ -180,17 +183,16 @@ func readAlone(r storage.Reader, key string) (Members, error) {
 	return Members{&d}, err
 }
 
-// BegunBefore returns the index at which an earlier request with the same Idempotency-Key began, or
-// 0 if this is the first. It is for changes that are relative to the current state. A client that
-// retries after a lost response wants its original change, not a second one on top of it or on top
-// of later changes. what names the change.
-func BegunBefore(rq web.Request, what string) (index uint64, err error) {
+// FirstAttemptIndex returns the log index at which an earlier request with the same Idempotency-Key began, or 0 if this
+// request is the first. It is for changes that are relative to the current state. A client that retries after a lost
+// response wants its original change, not a second one on top of it or on top of later changes. what names the change.
+func FirstAttemptIndex(rq web.Request, what string) (index uint64, err error) {
 	key, err := rq.IdempotencyKey()
 	if err != nil || key == "" {
 		return 0, err
 	}
-	res, err := rq.Apply(storage.Barrier{}, web.RequestID(key, what))
-	rq.Ctx.SetUserValue(web.AuditedName{}, nil) // the name is in the path
+	res, err := rq.Apply(storage.Barrier{}, web.CommandID(key, what))
+	rq.Ctx.SetUserValue(web.AuditNameKey{}, nil) // the name is in the path
 	if err != nil || !res.Duplicate {
 		return 0, err
 	}

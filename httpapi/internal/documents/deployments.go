@@ -16,11 +16,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// viewMethods is the view of a deployment that tells how to call it.
+// viewMethods is the value of ?view= that lists a deployment's methods and how to call them.
 const viewMethods = "methods"
 
 // GetDeployment answers GET /api/v1/deployments/{key}.
-func (room *Room) GetDeployment(rq web.Request, key string) error {
+func (room *Handlers) GetDeployment(rq web.Request, key string) error {
 	view, err := rq.QueryView(web.ViewFull, web.ViewSummary, web.ViewYAML, viewMethods)
 	if err != nil {
 		return err
@@ -30,8 +30,8 @@ func (room *Room) GetDeployment(rq web.Request, key string) error {
 		return room.AnswerMethods(rq, key)
 	case view != web.ViewFull:
 		return answerView(rq, key, view)
-	case fills(rq):
-		return answerFilled(rq, key)
+	case wantsDerivedValues(rq):
+		return answerWithDerivedValues(rq, key)
 	}
 	return answerDocument(rq, "deployment", storage.DeploymentPrefix, key)
 }
@@ -54,20 +54,20 @@ func answerView(rq web.Request, key, view string) error {
 	if view == web.ViewSummary {
 		return rq.AnswerValue(d.Summary())
 	}
-	return AnswerWish(rq, d)
+	return AnswerSpecYAML(rq, d)
 }
 
-// AnswerWish responds with a deployment's desired state, as YAML.
-func AnswerWish(rq web.Request, d model.Deployment) error {
-	text, err := WishOf(d)
+// AnswerSpecYAML responds with a deployment's desired state, as YAML.
+func AnswerSpecYAML(rq web.Request, d model.Deployment) error {
+	text, err := SpecYAML(d)
 	if err != nil {
 		return err
 	}
 	return answerYAML(rq, text)
 }
 
-// WishOf returns the fields of a deployment that the user wrote, as YAML.
-func WishOf(d model.Deployment) ([]byte, error) {
+// SpecYAML returns the fields of a deployment that the user wrote, as YAML.
+func SpecYAML(d model.Deployment) ([]byte, error) {
 	members, err := model.EncodeDeployment(d)
 	if err != nil {
 		return nil, fmt.Errorf("encode deployment %q: %w", d.Key, err)
@@ -86,8 +86,8 @@ func PutDeployment(rq web.Request, key string) error {
 	return storeDeployment(rq, key, web.CreatedOr200)
 }
 
-// storeDeployment stores the desired state in the body, and waits for the outcome on request. If
-// inPath is not empty, the deployment must have that key.
+// storeDeployment stores the deployment in the request body. With ?wait=, it waits for the outcome. If inPath is not
+// empty, the deployment must have that key.
 func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) int) error {
 	key, pre, err := rq.PutOptions()
 	if err != nil {
@@ -114,7 +114,7 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return err
 	}
 	if inPath != "" {
-		if err := web.RequireName("key", d.Key, inPath); err != nil {
+		if err := web.RequireMatchingName("key", d.Key, inPath); err != nil {
 			return err
 		}
 	}
@@ -122,19 +122,19 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return err
 	}
 	written := manifest.Set{Deployments: []model.Deployment{d}}
-	if err := plans.RefuseChecks(rq, written, force); err != nil {
+	if err := plans.ValidateRolloutChecks(rq, written, force); err != nil {
 		return err
 	}
 	if err := plans.CheckGroups(rq, written); err != nil {
 		return err
 	}
-	rq.WarnFunctions(model.Manifest{Deployments: []model.Deployment{d}})
+	rq.WarnFunctionMistakes(model.Manifest{Deployments: []model.Deployment{d}})
 	rq.WarnIneffective(d.Ineffective())
 	plans.WarnUnusedNames(rq, d)
-	if pre, err = pre.On(rq, storage.DeploymentPrefix, d.Key); err != nil {
+	if pre, err = pre.Resolve(rq, storage.DeploymentPrefix, d.Key); err != nil {
 		return err
 	}
-	mode, err := pre.Mode(storage.Upsert)
+	mode, err := pre.PutMode(storage.Upsert)
 	if err != nil {
 		return err
 	}
@@ -149,15 +149,15 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 	if dryRun {
 		return dryRunDeployment(rq, cmd, d, pre)
 	}
-	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	res, err := rq.Apply(cmd, web.CommandID(key, ""))
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
 	rq.SetETag(res.ResourceVersion)
 	plans.WarnTargets(rq, res.Index, cmd)
-	rq.WarnNamed(d)
+	rq.WarnUndefinedFunctions(d)
 	plans.WarnVolumes(rq, res.Index, cmd)
-	answer := deploymentAnswer{id: d.Key, status: web.OutcomeWord(res.Outcome), generation: res.Generation}
+	answer := deploymentAnswer{id: d.Key, status: web.OutcomeText(res.Outcome), generation: res.Generation}
 	answer.message = "Deployment " + answer.status + " successfully"
 	if wait == 0 {
 		return rq.AnswerJSON(code(res.Outcome), rq.WithWarnings(answer.append(nil)))
@@ -165,7 +165,8 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 	return answerWhenSettled(rq, answer, res, code(res.Outcome), wait)
 }
 
-// keepPinnedClass gives a document the pinned class that its client has dropped.
+// keepPinnedClass copies the class that a rollback has pinned from the stored deployment into d, in case the client has
+// dropped that field.
 func keepPinnedClass(rq web.Request, d *model.Deployment) error {
 	if !d.MayLackPinnedClass() {
 		return nil
@@ -231,7 +232,7 @@ func (a deploymentAnswer) append(dst []byte) []byte {
 	dst = strconv.AppendUint(dst, a.generation, 10)
 	if a.condition != "" {
 		dst = append(dst, `,"condition":`...)
-		dst = web.AppendText(dst, string(a.condition), false)
+		dst = web.AppendJSONString(dst, string(a.condition), false)
 	}
 	return append(dst, '}', '\n')
 }
@@ -247,7 +248,7 @@ func DeleteDeployment(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	rq.ActsOn(cluster)
+	rq.SetAuditCluster(cluster)
 	dryRun, _, err := rq.QueryBool("dry_run")
 	switch {
 	case err != nil:
@@ -261,11 +262,11 @@ func DeleteDeployment(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	if pre, err = pre.On(rq, storage.DeploymentPrefix, name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.DeploymentPrefix, name); err != nil {
 		return err
 	}
 	if cluster == "" {
-		return deleteDeployment(rq, name, "", web.RequestID(key, ""), pre)
+		return deleteDeployment(rq, name, "", web.CommandID(key, ""), pre)
 	}
 	for attempt := 1; ; attempt++ {
 		version, only, err := onlyIn(rq, name, cluster)
@@ -278,16 +279,17 @@ func DeleteDeployment(rq web.Request, name string) error {
 		if !only {
 			return removeFromCluster(rq, cluster)
 		}
-		// Another target may have been added since. In that case, remove only this one.
-		seen, id := pre, web.RequestID(key, "")
+		// Delete on the condition that the deployment is unchanged, because another target may have been added since
+		// onlyIn checked. In that case the next attempt removes only this cluster.
+		seen, id := pre, web.CommandID(key, "")
 		if seen.Version == 0 {
 			seen.Version = version
 			if attempt > 1 || version == 0 { // the first id covers the version that the first attempt read
-				id = web.ChangeID(key, "delete", version)
+				id = web.UpdateCommandID(key, "delete", version)
 			}
 		}
 		err = deleteDeployment(rq, name, cluster, id, seen)
-		if err == nil || pre.Version != 0 || attempt == web.MaxChanges || model.CodeOf(err) != model.CodeFailedPrecondition {
+		if err == nil || pre.Version != 0 || attempt == web.MaxUpdateAttempts || model.CodeOf(err) != model.CodeFailedPrecondition {
 			return err
 		}
 	}
@@ -307,7 +309,7 @@ func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondi
 	}
 	res, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: pre.Version}, id)
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
 	code, message := fasthttp.StatusOK, "Deployment deleted across environments"
 	if wait > 0 {
@@ -333,38 +335,38 @@ func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondi
 // The store still knows the idempotency key, but the version that it applied to is no longer known.
 func answerDeletedBefore(rq web.Request, name, cluster, key string, pre web.Precondition) error {
 	if key == "" {
-		return pre.Explain(web.DeploymentMissing(name))
+		return pre.TranslateError(web.DeploymentMissing(name))
 	}
 	match := pre.Version
 	if match == 0 {
 		match = noVersion // keeps a deployment that is created in the meantime
 	}
-	_, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: match}, web.RequestID(key, ""))
+	_, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: match}, web.CommandID(key, ""))
 	switch code := model.CodeOf(err); {
 	case err == nil, code == model.CodeConflict:
 	case code == model.CodeFailedPrecondition && pre.Version == 0:
 		return web.DeploymentMissing(name)
 	default:
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, appendDeletion(nil, name, "Deployment deleted across environments", cluster, []string{cluster}))
 }
 
 func appendDeletion(dst []byte, id, message, cluster string, envs []string) []byte {
 	dst = append(dst, `{"message":`...)
-	dst = web.AppendText(dst, message, false)
+	dst = web.AppendJSONString(dst, message, false)
 	dst = append(dst, `,"id":`...)
-	dst = web.AppendText(dst, id, false)
+	dst = web.AppendJSONString(dst, id, false)
 	if cluster != "" {
 		dst = append(dst, `,"cluster":`...)
-		dst = web.AppendText(dst, cluster, false)
+		dst = web.AppendJSONString(dst, cluster, false)
 	}
 	dst = append(dst, `,"deleted_envs":[`...)
 	for i, env := range envs {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = web.AppendText(dst, env, false)
+		dst = web.AppendJSONString(dst, env, false)
 	}
 	return append(dst, ']', '}', '\n')
 }

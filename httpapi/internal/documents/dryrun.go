@@ -11,15 +11,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// rehearse runs commands on an overlay of the current state, with the same rules as at commit, and
+// dryRunCommands runs commands on an overlay of the current state, with the same rules as at commit, and
 // calls look with the result. It stops at the first rejected command and returns that rejection.
 // look must not keep anything that the overlay returns.
-func rehearse(rq web.Request, commands []storage.Command, look func(after storage.Reader, results []storage.Result) error) (storage.ReadInfo, error) {
+func dryRunCommands(rq web.Request, commands []storage.Command, look func(after storage.Reader, results []storage.Result) error) (storage.ReadInfo, error) {
 	if rq.Node.NewMachine == nil || rq.Node.PlanInput == nil {
 		return storage.ReadInfo{}, plans.ErrNoPlans()
 	}
 	return rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		after, results, err := pretend(rq, r, commands)
+		after, results, err := applyToOverlay(rq, r, commands)
 		if err != nil {
 			return err
 		}
@@ -27,16 +27,16 @@ func rehearse(rq web.Request, commands []storage.Command, look func(after storag
 	})
 }
 
-// pretend runs commands on an overlay of r. It stops at the first rejected command, and returns the
+// applyToOverlay runs commands on an overlay of r. It stops at the first rejected command, and returns the
 // results of the earlier ones.
-func pretend(rq web.Request, r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
+func applyToOverlay(rq web.Request, r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
 	after := storage.NewOverlay(r)
 	results := make([]storage.Result, 0, len(commands))
 	machine, now := rq.Node.NewMachine(), time.Now()
 	for _, command := range commands {
-		// Any index works as long as no document has it.
+		// Any log index works for a dry run, as long as no document has it as its resource version.
 		index := rq.Node.Store.Status().AppliedIndex + uint64(len(results)) + 1
-		projects, err := rq.Projects(command)
+		projects, err := rq.ProjectLimit(command)
 		if err != nil {
 			return nil, results, err
 		}
@@ -71,23 +71,23 @@ func dryRunDeployment(rq web.Request, cmd storage.PutDeployment, d model.Deploym
 		return err
 	}
 	plans.WarnTargets(rq, 0, cmd) // planOf has waited for the clusters
-	rq.WarnNamed(d)
+	rq.WarnUndefinedFunctions(d)
 	return rq.AnswerLarge(&answer)
 }
 
 // planOf returns the plan for a deployment as it would be stored.
 func planOf(rq web.Request, cmd storage.PutDeployment, pre web.Precondition) (plans.Answer, error) {
 	var subject plans.Subject
-	info, err := rehearse(rq, []storage.Command{cmd}, func(after storage.Reader, results []storage.Result) error {
+	info, err := dryRunCommands(rq, []storage.Command{cmd}, func(after storage.Reader, results []storage.Result) error {
 		var err error
 		subject, err = plans.ReadSubject(after, cmd.Key)
-		subject.Would, subject.Lose = wouldWord(results[0].Outcome), loseByApply
+		subject.Would, subject.LoseObjectsHint = wouldWord(results[0].Outcome), loseObjectsApplyHint
 		return err
 	})
 	if err != nil {
-		return plans.Answer{}, pre.Explain(err)
+		return plans.Answer{}, pre.TranslateError(err)
 	}
-	if err := rq.AwaitInventory(info.Index); err != nil {
+	if err := rq.WaitForClusterView(info.Index); err != nil {
 		return plans.Answer{}, err
 	}
 	return plans.Make(rq, subject, true)
@@ -95,7 +95,8 @@ func planOf(rq web.Request, cmd storage.PutDeployment, pre web.Precondition) (pl
 
 // packagePlan is the predicted result of storing a package.
 type packagePlan struct {
-	ID    string `json:"id"`
+	ID string `json:"id"`
+	// Would is what the write would do to the package: create, update or nothing.
 	Would string `json:"would"`
 	// Deployments lists the package's deployments and what would happen to their units.
 	Deployments []plans.DeploymentPlan `json:"deployments"`
@@ -123,7 +124,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		if _, err := partsOf(cmd, embedded, expected); err != nil {
 			return err
 		}
-		after, _, err := pretend(rq, r, []storage.Command{asOne(commands)})
+		after, _, err := applyToOverlay(rq, r, []storage.Command{asOne(commands)})
 		if err != nil {
 			return err
 		}
@@ -131,7 +132,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		for i, c := range embedded {
 			would[c.Key] = wouldWord(expected[i+1].outcome)
 		}
-		all := plans.NewSubjects(after)
+		all := plans.NewSubjectReader(after)
 		return storage.ByPackage.Scan(after, cmd.Name, "", func(key string) (bool, error) {
 			if _, isEmbedded := would[key]; len(subjects) >= plans.MaxPackagePlans && !isEmbedded {
 				answer.Omitted++
@@ -148,16 +149,16 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	}
 	info, err := rq.View(storage.ReadOptions{}, look)
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
-	if err := rq.AwaitInventory(info.Index); err != nil {
+	if err := rq.WaitForClusterView(info.Index); err != nil {
 		return err
 	}
 	for _, subject := range subjects {
 		_, isEmbedded := would[subject.Deployment.Key]
-		subject.Lose = loseByApply
+		subject.LoseObjectsHint = loseObjectsApplyHint
 		if !isEmbedded {
-			subject.Lose = loseLater(subject.Deployment.Key) // apply can allow it only for the deployments in its files
+			subject.LoseObjectsHint = loseObjectsResumeHint(subject.Deployment.Key) // apply can allow it only for the deployments in its files
 		}
 		planned, err := plans.Make(rq, subject, isEmbedded)
 		if err != nil {
@@ -172,8 +173,8 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	return rq.AnswerLarge(&answer)
 }
 
-// DeploymentPlan returns where a deployment should run now, and why.
-func DeploymentPlan(rq web.Request, key string) error {
+// GetDeploymentPlan returns where a deployment should run now, and why.
+func GetDeploymentPlan(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
@@ -191,7 +192,7 @@ func DeploymentPlan(rq web.Request, key string) error {
 	if err != nil {
 		return err
 	}
-	if err := rq.AwaitInventory(info.Index); err != nil {
+	if err := rq.WaitForClusterView(info.Index); err != nil {
 		return err
 	}
 	answer, err := plans.Make(rq, subject, true)
@@ -201,10 +202,11 @@ func DeploymentPlan(rq web.Request, key string) error {
 	return rq.AnswerLarge(&answer)
 }
 
-// loseByApply is the command that lets a change from files lose objects.
-const loseByApply = "oprc-pm apply -f FILE --lose-objects"
+// loseObjectsApplyHint is the command with which a user allows a change from files to delete objects.
+const loseObjectsApplyHint = "oprc-pm apply -f FILE --lose-objects"
 
-// loseLater returns the equivalent hint for a change that is made another way.
-func loseLater(key string) string {
+// loseObjectsResumeHint tells a user how to allow the loss of objects for a change that is not applied from the
+// deployment's own file.
+func loseObjectsResumeHint(key string) string {
 	return "make the change, then oprc-pm rollout resume " + key + " --lose-objects"
 }

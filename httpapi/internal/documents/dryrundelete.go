@@ -34,7 +34,7 @@ func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint
 	if err != nil {
 		return err
 	}
-	if pre, err = pre.On(rq, prefix, name); err != nil {
+	if pre, err = pre.Resolve(rq, prefix, name); err != nil {
 		return err
 	}
 	var answer model.DeletionPlan
@@ -44,8 +44,8 @@ func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint
 	}); err != nil {
 		return err
 	}
-	if _, err := rehearse(rq, []storage.Command{command(pre.Version)}, func(storage.Reader, []storage.Result) error { return nil }); err != nil {
-		return pre.Explain(err)
+	if _, err := dryRunCommands(rq, []storage.Command{command(pre.Version)}, func(storage.Reader, []storage.Result) error { return nil }); err != nil {
+		return pre.TranslateError(err)
 	}
 	slices.Sort(answer.Clusters)
 	return rq.AnswerValue(&answer)
@@ -81,7 +81,7 @@ func DryRunDeleteCluster(rq web.Request, name string, force bool) error {
 			return storage.DeleteCluster{Name: name, IfMatch: ifMatch, Force: force}
 		},
 		func(r storage.Reader, answer *model.DeletionPlan) (err error) {
-			if rq.Node.Configured != nil && rq.Node.Configured(name) {
+			if rq.Node.IsClusterConfigured != nil && rq.Node.IsClusterConfigured(name) {
 				answer.Message = "The configuration of this node names the cluster: it comes back unless it is removed there first"
 			}
 			if answer.Units, err = storage.CountUnitsOnCluster(r, name); answer.Units > 0 {

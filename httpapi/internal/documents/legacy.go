@@ -19,8 +19,9 @@ import (
 // Config.Legacy, a request without ?view= gets deployments with these values filled in. They are
 // never stored: applied again, they would pin the deployment to its current clusters.
 
-// fills reports whether deployments must be filled in.
-func fills(rq web.Request) bool {
+// wantsDerivedValues reports whether the response must include the derived values that clients of the legacy package
+// manager expect in a deployment.
+func wantsDerivedValues(rq web.Request) bool {
 	if !rq.Node.Config.Legacy {
 		return false
 	}
@@ -28,8 +29,8 @@ func fills(rq web.Request) bool {
 	return err == nil && !given
 }
 
-// answerFilled responds with one deployment, filled in.
-func answerFilled(rq web.Request, key string) error {
+// answerWithDerivedValues responds with one deployment, including the derived values that legacy clients expect.
+func answerWithDerivedValues(rq web.Request, key string) error {
 	var body []byte
 	var version uint64
 	err := rq.Read(func(r storage.Reader) error {
@@ -39,7 +40,7 @@ func answerFilled(rq web.Request, key string) error {
 			return err
 		}
 		version = d.ResourceVersion
-		body, err = filled(r, &d)
+		body, err = encodeWithDerivedValues(r, &d)
 		return err
 	})
 	switch {
@@ -52,9 +53,9 @@ func answerFilled(rq web.Request, key string) error {
 	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '\n'))
 }
 
-// filledDeployments lists deployments, filled in. A filter on an environment selects the
-// deployments that run there, whether or not they name it.
-func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, storage.Visit) error {
+// scanWithDerivedValues returns a scan of deployments that adds the derived values that legacy clients expect. A filter
+// on an environment selects the deployments that run there, whether or not they name it.
+func scanWithDerivedValues(q storage.DeploymentQuery) func(storage.Reader, string, storage.Visit) error {
 	env := q.Environment
 	q.Environment = ""
 	return func(r storage.Reader, from string, visit storage.Visit) error {
@@ -66,7 +67,7 @@ func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, s
 			if env != "" && !slices.Contains(targetsOf(&d), env) {
 				return true, nil
 			}
-			body, err := filled(r, &d)
+			body, err := encodeWithDerivedValues(r, &d)
 			if err != nil {
 				return false, err
 			}
@@ -75,8 +76,9 @@ func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, s
 	}
 }
 
-// filled fills a deployment in and encodes it.
-func filled(r storage.Reader, d *model.Deployment) ([]byte, error) {
+// encodeWithDerivedValues fills in a deployment's condition, targets, functions and data grid settings for legacy
+// clients, and encodes it.
+func encodeWithDerivedValues(r storage.Reader, d *model.Deployment) ([]byte, error) {
 	d.Condition = cmp.Or(d.Condition, model.DeploymentPending)
 	d.TargetEnvs = targetsOf(d)
 	if len(d.Functions) == 0 {

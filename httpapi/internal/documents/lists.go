@@ -53,7 +53,7 @@ func packageQuery(rq web.Request) (storage.PackageQuery, error) {
 	if given {
 		q.Disabled = &disabled
 	}
-	q.Tags, err = rq.QueryAny("tags")
+	q.Tags, err = rq.QueryList("tags")
 	return q, err
 }
 
@@ -74,9 +74,9 @@ func ListDeployments(rq web.Request) error {
 	}
 	switch {
 	case view == web.ViewSummary:
-		list.Render, list.Pages = rq.Node.Summaries.Append, summaryPages
-	case fills(rq):
-		list.Scan = filledDeployments(q)
+		list.Render, list.PageSizeFactor = rq.Node.Summaries.Append, summaryPages
+	case wantsDerivedValues(rq):
+		list.Scan = scanWithDerivedValues(q)
 	}
 	return rq.AnswerList(list)
 }

@@ -13,25 +13,28 @@ import (
 )
 
 var (
-	// contentMistakes are those in the values of known fields.
+	// contentMistakes are the kinds of likely mistakes in the values of known fields.
 	contentMistakes = []string{manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters, manifest.MistakeMemory}
-	// ownMistakes are those that the documents show by themselves. The others conflict with the stored state.
+	// ownMistakes are the kinds of likely mistakes that are visible in the documents alone. All other kinds are
+	// conflicts with the stored state.
 	ownMistakes = append([]string{manifest.MistakeField}, contentMistakes...)
-	// exportedMistakes are those that an export can have had in the control plane that it comes from. They must not block
-	// a recovery.
+	// exportedMistakes are the kinds of likely mistakes that exported documents may already have had in the control
+	// plane that they come from. They are not refused on import, so that they do not block a recovery.
 	exportedMistakes = append([]string{manifest.MistakeCollection}, contentMistakes...)
-	// platformMistakes are not refused to the platform's clients, which can't allow them.
+	// platformMistakes are the kinds of likely mistakes that are accepted from the platform's clients, because those
+	// clients can't send the parameter that allows a mistake.
 	platformMistakes = append([]string{manifest.MistakeCheck, manifest.MistakeRolledBack}, contentMistakes...)
 )
 
-// decide refuses the mistakes that are new, not allowed, and not of an excused kind. It returns warnings for the others.
-func decide(rq web.Request, findings []plans.Finding, excused []string) (warnings []model.Problem, _ error) {
-	allowed, code := web.Allowed(rq), model.CodeConflict
-	caller := rq.Standing().Caller
+// refuseFindings refuses the likely mistakes that are new, that the request does not allow, and whose kind is not in
+// excused. It returns warnings for the other mistakes.
+func refuseFindings(rq web.Request, findings []plans.Finding, excused []string) (warnings []model.Problem, _ error) {
+	allowed, code := web.AllowedMistakes(rq), model.CodeConflict
+	caller := rq.Authorization().Caller
 	var refused []model.Mistake
 	for _, f := range findings {
 		switch {
-		case f.IsForeign && caller != nil && !caller.Rights.Has(access.Access, access.Write):
+		case f.HarmsOtherProject && caller != nil && !caller.Rights.Has(access.Access, access.Write):
 			return nil, model.Errorf(model.CodeConflict, "%s\nNothing was changed. Only an admin of all projects may allow that", f.Message)
 		case !f.IsStored && !allowed.Has(f.Mistake) && !slices.Contains(excused, f.Kind):
 			refused = append(refused, f.Mistake)
@@ -45,16 +48,17 @@ func decide(rq web.Request, findings []plans.Finding, excused []string) (warning
 	return warnings, allowed.Refuse(code, refused...)
 }
 
-// refuseMistakes judges the write of one package or deployment, which command makes.
+// refuseMistakes checks the write of one package or deployment for likely mistakes, and refuses it or adds warnings.
+// command is the command that would make the write.
 func refuseMistakes(rq web.Request, written manifest.Set, command storage.Command) error {
 	m := model.Manifest{Deployments: written.Deployments}
 	if len(written.Packages) > 0 {
 		m.Package = &written.Packages[0]
 	}
-	var functions manifest.Functions
+	var functions manifest.FunctionChecker
 	functions.Add(m)
 	var review *plans.Review
-	info, err := rq.Look(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+	info, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		review, err = plans.NewReview(r, plans.Write{Set: written, Functions: &functions})
 		return err
 	})
@@ -69,7 +73,7 @@ func refuseMistakes(rq web.Request, written manifest.Set, command storage.Comman
 	if isFromPlatform(rq) {
 		excused = platformMistakes
 	}
-	warnings, err := decide(rq, findings, excused)
+	warnings, err := refuseFindings(rq, findings, excused)
 	for _, w := range warnings[:min(len(warnings), web.MaxWarnings)] {
 		rq.Warn(strings.ReplaceAll(w.String(), `"`, "'")) // a header can't contain double quotes
 	}
@@ -77,8 +81,8 @@ func refuseMistakes(rq web.Request, written manifest.Set, command storage.Comman
 }
 
 // subjectsAfter returns a function that reads the written deployments as they would be stored. Its first call tries the
-// command. If the store would reject that, the subjects are empty: the write itself reports the cause, or finds that it
-// is a repetition.
+// command on an overlay. If the store would reject the command, the function returns zero values; the real write then
+// reports the cause, or turns out to be a retry.
 func subjectsAfter(rq web.Request, written manifest.Set, command storage.Command) func(key string) (plans.Subject, error) {
 	var subjects map[string]plans.Subject
 	return func(key string) (plans.Subject, error) {
@@ -86,9 +90,9 @@ func subjectsAfter(rq web.Request, written manifest.Set, command storage.Command
 			return subjects[key], nil
 		}
 		subjects = map[string]plans.Subject{}
-		_, err := rq.Look(storage.ReadOptions{}, func(r storage.Reader) error {
-			after, _, rejection := pretend(rq, r, []storage.Command{command})
-			all := plans.NewSubjects(after)
+		_, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) error {
+			after, _, rejection := applyToOverlay(rq, r, []storage.Command{command})
+			all := plans.NewSubjectReader(after)
 			for i := 0; rejection == nil && i < len(written.Deployments); i++ {
 				subject, err := all.Read(written.Deployments[i].Key)
 				if err != nil {
@@ -102,6 +106,6 @@ func subjectsAfter(rq web.Request, written manifest.Set, command storage.Command
 	}
 }
 
-// isFromPlatform reports whether a write of one package or deployment may come from a client of the platform. Those use
-// POST, and don't know the parameter allow.
-func isFromPlatform(rq web.Request) bool { return rq.Ctx.IsPost() && web.Allowed(rq) == nil }
+// isFromPlatform reports whether a write of one package or deployment may come from one of the platform's own clients.
+// Those clients use POST, and never send the query parameter "allow".
+func isFromPlatform(rq web.Request) bool { return rq.Ctx.IsPost() && web.AllowedMistakes(rq) == nil }

@@ -59,14 +59,14 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 		return err
 	}
 	if inPath != "" {
-		if err := web.RequireName("name", pkg.Name, inPath); err != nil {
+		if err := web.RequireMatchingName("name", pkg.Name, inPath); err != nil {
 			return err
 		}
 	}
-	if pre, err = pre.On(rq, storage.PackagePrefix, pkg.Name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.PackagePrefix, pkg.Name); err != nil {
 		return err
 	}
-	if mode, err = pre.Mode(mode); err != nil {
+	if mode, err = pre.PutMode(mode); err != nil {
 		return err
 	}
 	if mode != storage.Create && isFromPlatform(rq) {
@@ -74,7 +74,7 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 			return err
 		}
 	}
-	rq.WarnFunctions(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
+	rq.WarnFunctionMistakes(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
 	rq.WarnIneffective(pkg.Ineffective())
 	deployments := pkg.Deployments
 	pkg.Deployments = nil
@@ -91,7 +91,7 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, q.takeOver); err != nil {
 			return err
 		}
-		if err := plans.RefuseChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: embedded}, q.force); err != nil {
+		if err := plans.ValidateRolloutChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: embedded}, q.force); err != nil {
 			return err
 		}
 		plans.WarnUnusedNames(rq, deployments...)
@@ -107,15 +107,15 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	if len(commands) > 0 {
 		return storeTogether(rq, cmd, commands, key, pre)
 	}
-	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	res, err := rq.Apply(cmd, web.CommandID(key, ""))
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
 	rq.SetETag(res.ResourceVersion)
-	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeWord(res.Outcome), nil)))
+	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeText(res.Outcome), nil)))
 }
 
-// packageWriteQuery holds the parameters of a write of one package, which storePackage explains.
+// packageWriteQuery holds the query parameters of a write of one package. See storePackage for their meaning.
 type packageWriteQuery struct {
 	applyDeployments, force, dryRun, takeOver bool
 	// namesApplyDeployments is false if applyDeployments comes from the configuration.
@@ -127,7 +127,7 @@ func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
 		return q, err
 	}
 	if !q.namesApplyDeployments {
-		q.applyDeployments = rq.Node.Live.Load().ApplyDeployments
+		q.applyDeployments = rq.Node.LiveConfig.Load().ApplyDeployments
 	}
 	if q.force, _, err = rq.QueryBool("force"); err != nil {
 		return q, err
@@ -139,10 +139,11 @@ func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
 	return q, err
 }
 
-// checkPackageWrite judges the groups that a package and its embedded deployments affect, and their mistakes. A package
-// without deployments and with plain functions has neither, and costs one short view.
+// checkPackageWrite checks the groups that a package and its embedded deployments affect, and checks the documents for
+// likely mistakes. It skips both checks, at the cost of one short read, if the package has no deployments and its
+// functions need no check.
 func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.Deployment, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
-	if len(deployments) == 0 && manifest.HasPlainFunctions(pkg) && !mayBeDeployed(rq, cmd.Name) {
+	if len(deployments) == 0 && manifest.HasNoFunctionMistakes(pkg) && !mayBeDeployed(rq, cmd.Name) {
 		return nil
 	}
 	written := manifest.Set{Packages: []model.Package{*pkg}, Deployments: deployments}
@@ -156,9 +157,10 @@ func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.D
 	return refuseMistakes(rq, written, asOne(commands))
 }
 
-// mayBeDeployed reports false if the state of this node has no deployment of a package.
+// mayBeDeployed reports whether this node's copy of the state, which may be stale, has a deployment of the package. It
+// also returns true if the read fails.
 func mayBeDeployed(rq web.Request, pkg string) (found bool) {
-	_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		return storage.ByPackage.Scan(r, pkg, "", func(string) (bool, error) {
 			found = true
 			return false, nil
@@ -207,9 +209,9 @@ func appendPackageAnswer(dst []byte, id, status string, deployments []storedDepl
 				dst = append(dst, ',')
 			}
 			dst = append(dst, `{"id":`...)
-			dst = web.AppendText(dst, d.key, false)
+			dst = web.AppendJSONString(dst, d.key, false)
 			dst = append(dst, `,"status":`...)
-			dst = append(web.AppendText(dst, d.status, false), `,"generation":`...)
+			dst = append(web.AppendJSONString(dst, d.status, false), `,"generation":`...)
 			dst = append(strconv.AppendUint(dst, d.generation, 10), '}')
 		}
 		dst = append(dst, ']')
@@ -217,14 +219,15 @@ func appendPackageAnswer(dst []byte, id, status string, deployments []storedDepl
 	return append(dst, '}', '\n')
 }
 
-// AppendOutcome begins the response to a write, in the format that existing clients expect.
+// AppendOutcome appends the start of the JSON response to a write, without the closing brace. It has the fields id,
+// status and message, which existing clients expect.
 func AppendOutcome(dst []byte, id, status, message string) []byte {
 	dst = append(dst, `{"id":`...)
-	dst = web.AppendText(dst, id, false)
+	dst = web.AppendJSONString(dst, id, false)
 	dst = append(dst, `,"status":`...)
-	dst = web.AppendText(dst, status, false)
+	dst = web.AppendJSONString(dst, status, false)
 	dst = append(dst, `,"message":`...)
-	return web.AppendText(dst, message, false)
+	return web.AppendJSONString(dst, message, false)
 }
 
 // newAnswer allocates a buffer that is large enough for most responses to a write.
@@ -241,7 +244,7 @@ func DeletePackage(rq web.Request, name string) error {
 		return err
 	}
 	if !given {
-		cascade = rq.Node.Live.Load().DeleteCascade
+		cascade = rq.Node.LiveConfig.Load().DeleteCascade
 	}
 	dryRun, _, err := rq.QueryBool("dry_run")
 	if err != nil {
@@ -250,12 +253,12 @@ func DeletePackage(rq web.Request, name string) error {
 	if dryRun {
 		return dryRunDeletePackage(rq, name, cascade)
 	}
-	if pre, err = pre.On(rq, storage.PackagePrefix, name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.PackagePrefix, name); err != nil {
 		return err
 	}
 	cmd := storage.DeletePackage{Name: name, IfMatch: pre.Version, Cascade: cascade}
-	if _, err := rq.Apply(cmd, web.RequestID(key, "")); err != nil {
-		return pre.Explain(err)
+	if _, err := rq.Apply(cmd, web.CommandID(key, "")); err != nil {
+		return pre.TranslateError(err)
 	}
 	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
 	return nil

@@ -77,7 +77,7 @@ func answerPackageYAML(rq web.Request, name string) error {
 	return answerYAML(rq, text)
 }
 
-// yamlOf writes the members of a document as YAML.
+// yamlOf converts a document's JSON fields, given without the enclosing braces, to YAML.
 func yamlOf(members []byte) ([]byte, error) {
 	text, err := model.MarshalYAML(json.RawMessage("{" + string(members) + "}"))
 	if err != nil {
@@ -87,7 +87,7 @@ func yamlOf(members []byte) ([]byte, error) {
 }
 
 func answerYAML(rq web.Request, text []byte) error {
-	rq.Ctx.SetContentType(web.ContentYAML)
+	rq.Ctx.SetContentType(web.ContentTypeYAML)
 	rq.Ctx.Response.SetBodyRaw(text)
 	return nil
 }

@@ -20,7 +20,7 @@ func MovePackages(rq web.Request, project string) error {
 	var wanted struct {
 		Packages []string `json:"packages"`
 	}
-	if err := rq.SmallBody(&wanted); err != nil {
+	if err := rq.DecodeOptionalBody(&wanted); err != nil {
 		return err
 	}
 	dryRun, _, err := rq.QueryBool("dry_run")
@@ -44,11 +44,11 @@ func MovePackages(rq web.Request, project string) error {
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error { return addSecrets(&answer, r) }); err != nil {
 		return err
 	}
-	result, err := rq.Apply(command, web.RequestID(key, ""))
+	result, err := rq.Apply(command, web.CommandID(key, ""))
 	if err != nil {
 		return err
 	}
-	answer.Status = web.OutcomeWord(result.Outcome)
+	answer.Status = web.OutcomeText(result.Outcome)
 	if _, err := rq.View(storage.ReadOptions{Consistency: storage.Stale, MinIndex: result.Index}, func(r storage.Reader) error { return addDeployments(&answer, r) }); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func dryRunMove(rq web.Request, command storage.MovePackages, answer model.Proje
 		return model.Errorf(model.CodeUnavailable, "this node does not support dry runs")
 	}
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		_, results, err := pretend(rq, r, []storage.Command{command})
+		_, results, err := applyToOverlay(rq, r, []storage.Command{command})
 		if err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ func (d *documentRead) read(r storage.Reader) error {
 	}
 	d.found = true
 	d.version = storage.ResourceVersion(doc)
-	if tags := d.rq.Ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch); len(tags) > 0 && web.MatchesTag(tags, d.version) {
+	if tags := d.rq.Ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch); len(tags) > 0 && web.MatchesETag(tags, d.version) {
 		d.same = true
 		return nil
 	}
@@ -66,6 +66,6 @@ func answerDocument(rq web.Request, kind, prefix, name string) error {
 		rq.Ctx.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}
-	rq.Ctx.SetContentType(web.ContentJSON)
+	rq.Ctx.SetContentType(web.ContentTypeJSON)
 	return nil
 }

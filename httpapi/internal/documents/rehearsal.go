@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// rehearsalTime is the timeout for a rehearsal.
+	// rehearsalTime is the timeout for a rehearsal, which is a simulation of a change.
 	rehearsalTime = 10 * time.Minute
 	// rehearsalPulse is how often the server writes to the client during a rehearsal. This shows
 	// proxies that a response is coming, and lets the server notice a client that has gone.
@@ -25,19 +25,18 @@ const (
 
 var errRehearsalTime = fmt.Errorf("it took more than %v; oprc-pm rehearse has no time limit", rehearsalTime)
 
-// Rehearse responds with the effect of a change, and of losing clusters after it. Input that
-// is obviously wrong is refused immediately. The response is JSON, preceded by any number of line
-// breaks.
-func (room *Room) Rehearse(rq web.Request) error {
+// Rehearse simulates a change, and optionally the loss of a cluster after it, and responds with a report. Input that is
+// obviously wrong is refused immediately. The response is JSON, preceded by any number of line breaks.
+func (room *Handlers) Rehearse(rq web.Request) error {
 	lose, err := rq.QueryName("lose")
 	if err != nil {
 		return err
 	}
 	r := web.Rehearsal{}
 	if len(bytes.TrimSpace(rq.Ctx.PostBody())) > 0 || lose == "" {
-		var turn web.Turn
-		defer turn.End()
-		a, err := readApplication(rq, &turn)
+		var turn web.DecodeSlot
+		defer turn.Release()
+		a, err := readApplyRequest(rq, &turn)
 		if err != nil {
 			return err
 		}
@@ -47,10 +46,10 @@ func (room *Room) Rehearse(rq web.Request) error {
 		if _, err := predict(rq, a); err != nil {
 			return err
 		}
-		if err := web.Allowed(rq).Refuse(model.CodeInvalid, manifest.Misspelt(a.unknown)...); err != nil {
+		if err := web.AllowedMistakes(rq).Refuse(model.CodeInvalid, manifest.MisspelledFields(a.unknown)...); err != nil {
 			return err
 		}
-		r = web.Rehearsal{Text: bytes.Clone(rq.Ctx.PostBody()), Force: a.force, TakeOver: a.takeOver, Allowed: web.Allowed(rq)}
+		r = web.Rehearsal{Text: bytes.Clone(rq.Ctx.PostBody()), Force: a.force, TakeOver: a.takeOver, Allowed: web.AllowedMistakes(rq)}
 	}
 	if lose != "" {
 		if _, known := rq.Node.Clusters.Cluster(lose); !known {
@@ -67,7 +66,7 @@ func (room *Room) Rehearse(rq web.Request) error {
 	ctx, cancel := context.WithCancel(rq.Node.Closing) // shutdown cancels this before it waits for requests
 	ctx, timeOut := context.WithTimeoutCause(ctx, rehearsalTime, errRehearsalTime)
 	stream := &rehearsalStream{
-		conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, cancel: cancel, pulse: time.NewTicker(rehearsalPulse), done: make(chan []byte, 1),
+		conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, cancel: cancel, pulse: time.NewTicker(rehearsalPulse), done: make(chan []byte, 1),
 	}
 	id := rq.ID()
 	go func() { // ends with the stream
@@ -79,7 +78,7 @@ func (room *Room) Rehearse(rq web.Request) error {
 		}
 		stream.done <- report
 	}()
-	rq.Ctx.SetContentType(web.ContentJSON)
+	rq.Ctx.SetContentType(web.ContentTypeJSON)
 	return rq.AnswerStream(stream)
 }
 
@@ -101,14 +100,14 @@ func rehearsalFailure(err error, requestID string) []byte {
 	return append(text, '\n')
 }
 
-// rehearsalStream is the body of a response that is not ready yet.
+// rehearsalStream is a response body that sends line breaks until the rehearsal's report is ready, and then the report.
 type rehearsalStream struct {
 	conn interface {
 		SetWriteDeadline(t time.Time) error
 	}
-	patience time.Duration
-	cancel   context.CancelFunc
-	pulse    *time.Ticker
+	writeTimeout time.Duration
+	cancel       context.CancelFunc
+	pulse        *time.Ticker
 	// done receives the report, and rest is its unread part.
 	done  chan []byte
 	rest  []byte
@@ -117,7 +116,7 @@ type rehearsalStream struct {
 
 // Read implements io.Reader.
 func (s *rehearsalStream) Read(p []byte) (int, error) {
-	if err := s.conn.SetWriteDeadline(time.Now().Add(s.patience)); err != nil {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(s.writeTimeout)); err != nil {
 		return 0, err
 	}
 	if !s.ended {

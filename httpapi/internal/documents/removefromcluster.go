@@ -41,10 +41,10 @@ func removeFromCluster(rq web.Request, cluster string) error {
 // errNoDeployment means that no deployment has the name.
 var errNoDeployment = errors.New("the deployment does not exist")
 
-// onlyIn reports whether this is the deployment's only cluster: it targets no other, or it has no
-// targets and is placed in no other. Deleting it from that cluster then deletes it entirely.
-// version is the version that was read, or 0 if the deployment is already being deleted. If the
-// deployment does not exist, the error is errNoDeployment.
+// onlyIn reports whether cluster is the deployment's only cluster: the deployment targets no other, or it has no
+// targets and is placed in no other. Deleting the deployment from that cluster then deletes it entirely. version is the
+// version that was read, or 0 if the deployment is already being deleted. If the deployment does not exist, the error
+// is errNoDeployment.
 func onlyIn(rq web.Request, name, cluster string) (version uint64, only bool, err error) {
 	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		d, found, err := web.ReadDeployment(r, name)

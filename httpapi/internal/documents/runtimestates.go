@@ -17,29 +17,29 @@ func PutRuntimeState(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	if pre.Exists {
+	if pre.MustExist {
 		return web.InvalidField("If-Match", "header If-Match: * is not supported here; name a resource version")
 	}
 	state, err := web.DecodeBody(rq, model.DecodeRuntimeState)
 	if err != nil {
 		return err
 	}
-	if err := web.RequireName("key", state.Key, name); err != nil {
+	if err := web.RequireMatchingName("key", state.Key, name); err != nil {
 		return err
 	}
-	if pre, err = pre.On(rq, storage.RuntimeStatePrefix, name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.RuntimeStatePrefix, name); err != nil {
 		return err
 	}
 	cmd, err := storage.NewUpdateRuntimeState(state, pre.Version)
 	if err != nil {
 		return err
 	}
-	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	res, err := rq.Apply(cmd, web.CommandID(key, ""))
 	if err != nil {
 		return err
 	}
 	rq.SetETag(res.ResourceVersion)
-	word := web.OutcomeWord(res.Outcome)
+	word := web.OutcomeText(res.Outcome)
 	body := AppendOutcome(nil, name, word, "Runtime state "+word+" successfully")
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), append(body, '}', '\n'))
 }

@@ -52,7 +52,7 @@ func (d *observedDeployment) deleting() bool { return d == nil || d.DeletionRequ
 // wait expires. It returns the last state seen, or nil if the deployment does not exist. If too
 // many requests are already waiting, it checks only once.
 func awaitDeployment(rq web.Request, key string, index uint64, wait time.Duration, done func(*observedDeployment) bool) (last *observedDeployment, ok bool, err error) {
-	crowded, leave := rq.Waits()
+	crowded, leave := rq.AcquireWaitSlot()
 	defer leave()
 	ctx, cancel := context.WithTimeout(rq.Node.Closing, wait)
 	defer cancel()
@@ -72,7 +72,7 @@ func awaitDeployment(rq web.Request, key string, index uint64, wait time.Duratio
 
 func awaitFrom(ctx context.Context, rq web.Request, key string, index uint64, last *observedDeployment, wait bool, done func(*observedDeployment) bool) (*observedDeployment, bool, error) {
 	info, err := rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
-		doc, err := rq.Node.Shown(r, web.CallerOf(rq.Ctx)).Get(storage.DeploymentKey(key))
+		doc, err := rq.Node.VisibleTo(r, web.CallerOf(rq.Ctx)).Get(storage.DeploymentKey(key))
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func awaitFrom(ctx context.Context, rq web.Request, key string, index uint64, la
 	if done(last) || !wait {
 		return last, done(last), nil
 	}
-	watcher, err := rq.Follow(ctx, info.Index, storage.KindDeployment)
+	watcher, err := rq.OpenWatcher(ctx, info.Index, storage.KindDeployment)
 	if err != nil {
 		return last, false, err
 	}
@@ -124,13 +124,13 @@ func observe(key string, doc []byte) (*observedDeployment, error) {
 // awaitNoUnits watches a deployment's units from index on, until none is left in a cluster or wait
 // expires.
 func awaitNoUnits(rq web.Request, key, cluster string, index uint64, wait time.Duration) (gone bool, err error) {
-	crowded, leave := rq.Waits()
+	crowded, leave := rq.AcquireWaitSlot()
 	defer leave()
 	ctx, cancel := context.WithTimeout(rq.Node.Closing, wait)
 	defer cancel()
 	for {
 		info, err := rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
-			units, err := storage.DecodeUnits(rq.Node.Shown(r, web.CallerOf(rq.Ctx)), key)
+			units, err := storage.DecodeUnits(rq.Node.VisibleTo(r, web.CallerOf(rq.Ctx)), key)
 			gone = !slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster })
 			return err
 		})
@@ -152,7 +152,7 @@ func awaitNoUnits(rq web.Request, key, cluster string, index uint64, wait time.D
 // awaitChangeOf returns once a unit of a deployment, or the deployment, has
 // changed after since.
 func awaitChangeOf(ctx context.Context, rq web.Request, key string, since uint64) (uint64, error) {
-	watcher, err := rq.Follow(ctx, since, storage.KindUnit, storage.KindDeployment)
+	watcher, err := rq.OpenWatcher(ctx, since, storage.KindUnit, storage.KindDeployment)
 	if err != nil {
 		return since, err
 	}

@@ -9,18 +9,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// siteTimeout allows about twenty requests to a site, one after the other, on a satellite link. It stays below the
-// command line's timeout.
+// siteTimeout limits an operation at a site. It allows about twenty requests in a row over a satellite link, and is
+// shorter than the command line's timeout.
 const siteTimeout = 25 * time.Second
 
-// UpgradeAgent takes the next step of an agent's upgrade. The site keeps all of its state, so any node can do that.
+// UpgradeAgent takes the next step of an agent's upgrade. The whole state of the upgrade is kept at the site, so any
+// node can take the step.
 func UpgradeAgent(rq web.Request, name string) error {
 	var asked model.AgentUpgradeRequest
 	dryRun, _, err := rq.QueryBool("dry_run")
-	if err := cmp.Or(err, rq.SmallBody(&asked)); err != nil {
+	if err := cmp.Or(err, rq.DecodeOptionalBody(&asked)); err != nil {
 		return err
 	}
-	usual := rq.Node.Live.Load().Agents.Image
+	usual := rq.Node.LiveConfig.Load().Agents.Image
 	image := cmp.Or(asked.Image, usual)
 	switch c, found, err := storedCluster(rq, name); {
 	case err != nil || !found:
@@ -34,7 +35,7 @@ func UpgradeAgent(rq web.Request, name string) error {
 	case !model.IsSiteURL(c.BaseURL) || rq.Node.Kubernetes == nil:
 		return model.Errorf(model.CodeConflict, "cluster %s has no agent", name)
 	}
-	rq.IsAbout(image)
+	rq.SetAuditName(image)
 	ctx, cancel := context.WithTimeout(rq.Node.Base, siteTimeout)
 	defer cancel()
 	return rq.AnswerResult(rq.Node.Kubernetes.UpgradeAgent(ctx, name, image, dryRun))

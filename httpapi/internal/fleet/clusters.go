@@ -51,7 +51,7 @@ func ListClusterHealth(rq web.Request) error {
 	return answerHealth(rq, health)
 }
 
-// visibleClusters reads all clusters from memory, as fresh as the request asks.
+// visibleClusters reads all clusters from this node's memory, with the consistency that the request asks for.
 func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
 	refresh, err := awaitClusters(rq)
 	if err != nil {
@@ -67,14 +67,15 @@ func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
 	return clusters, showRevoked(rq, clusters)
 }
 
-// showRevoked corrects the health of the sites whose agents were revoked since their last probe. A backup after a
-// revocation has such a health, so a stolen site would look connected after a restore.
+// showRevoked corrects the health of sites whose agent was revoked after their last probe. A backup of the control
+// plane from just after a revocation still records the agent as connected, so a stolen site would otherwise look
+// connected after a restore.
 func showRevoked(rq web.Request, clusters []model.ClusterInfo) error {
 	isConnected := func(c model.ClusterInfo) bool { return c.Health.Agent != nil && c.Health.Agent.Connected }
 	if !slices.ContainsFunc(clusters, isConnected) {
 		return nil
 	}
-	_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		for i := range clusters {
 			if !isConnected(clusters[i]) {
 				continue
@@ -130,7 +131,7 @@ func ClusterHealth(rq web.Request) error {
 	return answerHealth(rq, info.Health)
 }
 
-// cluster reads the cluster named in the path, as fresh as the request asks.
+// cluster reads the cluster named in the request path, with the consistency that the request asks for.
 func cluster(rq web.Request) (model.ClusterInfo, error) {
 	name, err := rq.PathParam("name")
 	if err != nil {
@@ -145,7 +146,7 @@ func cluster(rq web.Request) (model.ClusterInfo, error) {
 		return info, web.ClusterMissing(name)
 	}
 	if refresh {
-		ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+		ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 		defer ctx.Release()
 		if info.Health, err = rq.Node.Clusters.Refresh(ctx, name); err != nil {
 			return info, err
@@ -180,9 +181,9 @@ func awaitClusters(rq web.Request) (refresh bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		return refresh, rq.AwaitInventory(info.Index)
+		return refresh, rq.WaitForClusterView(info.Index)
 	}
-	ctx, cancel := context.WithTimeout(rq.Node.Base, web.CatchUp)
+	ctx, cancel := context.WithTimeout(rq.Node.Base, web.ClusterViewTimeout)
 	defer cancel()
 	status := rq.Node.Store.Status()
 	rq.SetLastContact(status.LastContact)
@@ -198,7 +199,7 @@ const maxRefreshes = 32
 // refreshAll probes every CRM and stores the results in clusters. It returns the clusters that did
 // not respond; they keep their last known health.
 func refreshAll(rq web.Request, clusters []model.ClusterInfo) []model.ClusterFailure {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	failures := make([]*model.ClusterFailure, len(clusters))
 	var group errgroup.Group
@@ -263,7 +264,7 @@ func setFailedClusters(rq web.Request, failed []model.ClusterFailure) {
 func ListMembers(rq web.Request) error {
 	members := []storage.Member{}
 	if rq.Node.Members != nil {
-		ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
+		ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.LiveConfig.Load().RequestTimeout)
 		defer cancel()
 		found, err := rq.Node.Members(ctx)
 		if err != nil {

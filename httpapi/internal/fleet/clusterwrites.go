@@ -37,50 +37,51 @@ func storeCluster(rq web.Request, inPath string, mode storage.PutMode) error {
 		return err
 	}
 	if inPath != "" {
-		if err := web.RequireName("name", c.Name, inPath); err != nil {
+		if err := web.RequireMatchingName("name", c.Name, inPath); err != nil {
 			return err
 		}
 	}
-	if pre, err = pre.On(rq, storage.ClusterPrefix, c.Name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.ClusterPrefix, c.Name); err != nil {
 		return err
 	}
-	if mode, err = pre.Mode(mode); err != nil {
+	if mode, err = pre.PutMode(mode); err != nil {
 		return err
 	}
-	rq.ActsOn(c.Name)
+	rq.SetAuditCluster(c.Name)
 	rq.WarnIneffective(c.Ineffective())
 	c.ManagedBy = model.ManagedByAPI
-	id := web.RequestID(key, "")
+	id := web.CommandID(key, "")
 	if mode != storage.Create {
 		asked := pre.Version
-		if pre.Version, err = followStored(rq, &c, asked); err != nil {
+		if pre.Version, err = inheritFromStored(rq, &c, asked); err != nil {
 			return err
 		}
 		if pre.Version != asked { // the version is not the client's, and it differs when the client retries
-			id = web.ChangeID(key, "put", pre.Version)
+			id = web.UpdateCommandID(key, "put", pre.Version)
 		}
 	}
 	cmd, err := storage.NewPutCluster(c, mode, pre.Version)
 	if err != nil {
 		return err
 	}
-	left, err := leftBehind(rq, c)
+	left, err := addressChangeWarning(rq, c)
 	if err != nil {
 		return err
 	}
 	res, effects, err := writeCluster(rq, c, cmd, id)
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
 	if left != "" {
 		rq.Ctx.Response.Header.Add(web.HeaderWarning, `299 - "`+web.HeaderSafe(left)+`"`)
 	}
-	return answerCluster(rq, c.Name, web.CreatedOr200(res.Outcome), web.OutcomeWord(res.Outcome), res, effects)
+	return answerCluster(rq, c.Name, web.CreatedOr200(res.Outcome), web.OutcomeText(res.Outcome), res, effects)
 }
 
-// writeCluster commits cmd, which stores c, and returns what that causes.
+// writeCluster commits cmd, which stores c. It also returns the effects of the write, such as deployments that come to
+// the cluster or leave it.
 func writeCluster(rq web.Request, c model.Cluster, cmd storage.PutCluster, id string) (res storage.Result, effects model.ClusterEffects, err error) {
-	_, err = rq.Look(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+	_, err = rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		effects, err = plans.EffectsOf(r, c)
 		return err
 	})
@@ -94,11 +95,10 @@ func writeCluster(rq web.Request, c model.Cluster, cmd storage.PutCluster, id st
 	return res, effects, nil
 }
 
-// followStored copies the manager, the window and the detected facts from the stored cluster to c, its
-// replacement. A cluster from the configuration cannot be replaced, only cordoned and drained. In
-// that case followStored returns the version that it read, which must still be current at the
-// write.
-func followStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, error) {
+// inheritFromStored copies the window and the auto-detected settings from the stored cluster to c, which replaces it. A
+// cluster from the nodes' configuration cannot be replaced, only cordoned, drained or given a window. For such a
+// cluster, inheritFromStored returns the version that it read, which must still be current at the write.
+func inheritFromStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, error) {
 	present, found, err := storedCluster(rq, c.Name)
 	if err != nil || !found {
 		return ifMatch, err
@@ -109,7 +109,7 @@ func followStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, err
 		return ifMatch, nil
 	}
 	ifMatch = cmp.Or(ifMatch, present.ResourceVersion)
-	return ifMatch, documents.OnlySwitched(present, c)
+	return ifMatch, documents.CheckConfiguredClusterChange(present, c)
 }
 
 // storedCluster reads a cluster's document.
@@ -132,7 +132,7 @@ func storedCluster(rq web.Request, name string) (c model.Cluster, found bool, er
 // answerCluster responds to a write of a cluster once this node's view includes it, so that the
 // client can read its own write here.
 func answerCluster(rq web.Request, name string, code int, word string, res storage.Result, effects model.ClusterEffects) error {
-	rq.Node.SeeWrite(res.Index)
+	rq.Node.WaitForWriteInClusterView(res.Index)
 	rq.SetETag(res.ResourceVersion)
 	body := documents.AppendOutcome(nil, name, word, "Cluster "+word+" successfully")
 	encoded, err := json.Marshal(effects)
@@ -167,8 +167,8 @@ func DrainCluster(rq web.Request) error {
 	return changeCluster(rq, "draining", func(c *model.Cluster) { c.Draining = true })
 }
 
-// changeCluster changes the cluster named in the path, regardless of its manager. word is the
-// status in the response.
+// changeCluster changes the cluster named in the path, even if the cluster comes from the nodes' configuration. word is
+// the status in the response.
 func changeCluster(rq web.Request, word string, change func(*model.Cluster)) error {
 	name, err := rq.PathParam("name")
 	if err != nil {
@@ -180,7 +180,7 @@ func changeCluster(rq web.Request, word string, change func(*model.Cluster)) err
 	}
 	var begun uint64
 	if pre.Version == 0 {
-		if begun, err = documents.BegunBefore(rq, word+" cluster "+name); err != nil {
+		if begun, err = documents.FirstAttemptIndex(rq, word+" cluster "+name); err != nil {
 			return err
 		}
 	}
@@ -190,26 +190,27 @@ func changeCluster(rq web.Request, word string, change func(*model.Cluster)) err
 		case err != nil:
 			return err
 		case !found:
-			return pre.Explain(web.ClusterMissing(name))
+			return pre.TranslateError(web.ClusterMissing(name))
 		case begun != 0 && c.ResourceVersion > begun:
-			// The change was made, but its response was lost. Keep any later changes.
+			// This is a retry of a request whose change was made, but whose response was lost. Do not repeat the
+			// change, so that later changes are kept.
 			rq.SetIndex(c.ResourceVersion)
 			return answerCluster(rq, name, fasthttp.StatusOK, "unchanged", storage.Result{Index: c.ResourceVersion, ResourceVersion: c.ResourceVersion}, model.ClusterEffects{})
 		}
 		change(&c)
-		version := cmp.Or(pre.Pick(c.ResourceVersion), c.ResourceVersion)
+		version := cmp.Or(pre.ExpectedVersion(c.ResourceVersion), c.ResourceVersion)
 		cmd, err := storage.NewPutCluster(c, storage.Update, version)
 		if err != nil {
 			return err
 		}
-		res, effects, err := writeCluster(rq, c, cmd, web.ChangeID(key, word, version))
+		res, effects, err := writeCluster(rq, c, cmd, web.UpdateCommandID(key, word, version))
 		switch {
 		case err == nil && res.Outcome == storage.Unchanged:
 			return answerCluster(rq, name, fasthttp.StatusOK, "unchanged", res, effects)
 		case err == nil:
 			return answerCluster(rq, name, fasthttp.StatusOK, word, res, effects)
-		case pre.Version != 0 || attempt == web.MaxChanges || model.CodeOf(err) != model.CodeFailedPrecondition:
-			return pre.Explain(err)
+		case pre.Version != 0 || attempt == web.MaxUpdateAttempts || model.CodeOf(err) != model.CodeFailedPrecondition:
+			return pre.TranslateError(err)
 		}
 	}
 }
@@ -225,7 +226,7 @@ func DeleteCluster(rq web.Request, name string) error {
 		return err
 	}
 	if !force {
-		if err := checkUnnamed(rq, name); err != nil {
+		if err := checkNotTargeted(rq, name); err != nil {
 			return err
 		}
 	}
@@ -236,34 +237,34 @@ func DeleteCluster(rq web.Request, name string) error {
 	if dryRun {
 		return documents.DryRunDeleteCluster(rq, name, force)
 	}
-	if pre, err = pre.On(rq, storage.ClusterPrefix, name); err != nil {
+	if pre, err = pre.Resolve(rq, storage.ClusterPrefix, name); err != nil {
 		return err
 	}
-	res, err := rq.Apply(storage.DeleteCluster{Name: name, IfMatch: pre.Version, Force: force}, web.RequestID(key, ""))
+	res, err := rq.Apply(storage.DeleteCluster{Name: name, IfMatch: pre.Version, Force: force}, web.CommandID(key, ""))
 	if err != nil {
-		return pre.Explain(err)
+		return pre.TranslateError(err)
 	}
-	rq.Node.SeeWrite(res.Index)
-	if rq.Node.Configured != nil && rq.Node.Configured(name) {
+	rq.Node.WaitForWriteInClusterView(res.Index)
+	if rq.Node.IsClusterConfigured != nil && rq.Node.IsClusterConfigured(name) {
 		rq.SetIndex(res.Index)
-		return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, name, "deleted", comesBack), '}', '\n'))
+		return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, name, "deleted", stillConfiguredWarning), '}', '\n'))
 	}
 	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
 	return nil
 }
 
-// comesBack warns that a deletion will not last.
-const comesBack = "The cluster is deleted, but the configuration of this node still names it: " +
+// stillConfiguredWarning warns that a deleted cluster will come back, because the node's configuration still names it.
+const stillConfiguredWarning = "The cluster is deleted, but the configuration of this node still names it: " +
 	"it comes back when a node with that configuration becomes the leader, at the latest after a restart. Remove it from the configuration first"
 
 // maxNamed is how many deployments are listed when the deletion of a cluster is refused.
 const maxNamed = 5
 
-// checkUnnamed refuses while any deployment names the cluster in target_envs, even if the cluster
-// is drained. Without the cluster, those deployments cannot reach their desired state, and their
-// substitute clusters have nothing to substitute for. If a deployment adds the cluster between this
-// check and the delete, its conditions report the problem.
-func checkUnnamed(rq web.Request, cluster string) error {
+// checkNotTargeted refuses to delete a cluster while any deployment names it in target_envs, even if the cluster is
+// drained. Without the cluster, those deployments cannot reach their desired state, and their stand-in clusters have
+// nothing to stand in for. If a deployment adds the cluster between this check and the delete, its conditions report
+// the problem.
+func checkNotTargeted(rq web.Request, cluster string) error {
 	var named []string
 	more := 0
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {

@@ -1,3 +1,3 @@
-// Package fleet serves the routes about what runs where: clusters, units, rollouts, revisions, pods,
-// events and trees.
+// Package fleet serves the routes about what runs where: clusters, units, rollouts, revisions, pods, events and
+// resource trees.
 package fleet

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// EndUnit deletes a unit that an earlier package manager replaced with another one. The units
-// that a deployment runs are managed through the deployment only.
-func EndUnit(rq web.Request, key string) error {
+// DeleteReplacedUnit deletes a leftover unit that the legacy package manager had replaced with another one. It refuses
+// any other unit, because the units that a deployment runs are managed only through the deployment.
+func DeleteReplacedUnit(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func EndUnit(rq web.Request, key string) error {
 	}
 	now := time.Now().UTC()
 	unit := units[at]
-	rq.ActsOn(unit.Cluster)
+	rq.SetAuditCluster(unit.Cluster)
 	unit.Phase, unit.Message, unit.LastTransitionTime = model.UnitDeleting, "ended by hand", now
 	unit.Reason, unit.Part, unit.Function = "", "", ""
 	if _, err := rq.Apply(storage.RecordUnitStatus{Deployment: key, Generation: d.Generation, Put: []model.UnitStatus{unit}, Events: []model.Event{{

@@ -96,7 +96,7 @@ func eventQuery(rq web.Request) (storage.EventQuery, error) {
 // has any of the types.
 func queryEventTypes(rq web.Request) ([]model.EventType, error) {
 	const name = "type"
-	names, err := rq.QueryAny(name)
+	names, err := rq.QueryList(name)
 	types := make([]model.EventType, len(names))
 	for i, text := range names {
 		switch types[i] = model.EventType(text); types[i] {

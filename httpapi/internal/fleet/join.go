@@ -17,12 +17,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// JoinCluster registers a cluster if it is new, and issues a token for its agent. A cluster's present agent or
-// direct connection stays until an agent shows that token.
+// JoinCluster registers a cluster if it is new, and issues a token for its agent. The cluster's current agent or direct
+// connection stays in use until an agent connects with the new token.
 func JoinCluster(rq web.Request, name string) error {
 	var body joinBody
 	dryRun, _, err := rq.QueryBool("dry_run")
-	if err := cmp.Or(err, rq.SmallBody(&body)); err != nil {
+	if err := cmp.Or(err, rq.DecodeOptionalBody(&body)); err != nil {
 		return err
 	}
 	asked := body.request()
@@ -34,7 +34,7 @@ func JoinCluster(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	cfg := rq.Node.Live.Load()
+	cfg := rq.Node.LiveConfig.Load()
 	ticket := model.JoinTicket{Namespace: namespace, URL: cmp.Or(cfg.Agents.URL, cfg.PublicURL), Image: cfg.Agents.Image, Restores: restores}
 	ticket.KeepsFreeze = asked.Window != "" && model.WindowOf(c.Window).IsFrozen() && !model.WindowOf(asked.Window).IsFrozen()
 	if rq.Node.Sites != nil {
@@ -66,7 +66,7 @@ func JoinCluster(rq web.Request, name string) error {
 	return rq.AnswerResult(ticket, err)
 }
 
-// isBelowAdmin reports whether roles count, and the caller's role is not that of an admin of all projects.
+// isBelowAdmin reports whether roles are enforced and the caller is not an admin of all projects.
 func isBelowAdmin(rq web.Request) bool {
 	return web.AuthMode(rq) == config.AuthEnforce && !web.CallerOf(rq.Ctx).Rights.Has(access.Kubernetes, access.Write)
 }
@@ -80,7 +80,7 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 	switch {
 	case err != nil:
 		return c, "", err
-	case rq.Node.Configured != nil && rq.Node.Configured(name):
+	case rq.Node.IsClusterConfigured != nil && rq.Node.IsClusterConfigured(name):
 		return c, "", model.Errorf(model.CodeConflict, "the nodes' settings connect cluster %s directly: remove it from them, and join it then; its units keep running", name)
 	case c.Protocol == model.ProtocolHTTP && !c.Detects(model.DetectedProtocol):
 		return c, "", model.Errorf(model.CodeConflict, "the CRM of cluster %s speaks HTTP; an agent needs the platform's CRM, which speaks gRPC", name)
@@ -113,8 +113,9 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 	return c, namespace, nil
 }
 
-// refuseSecondName refuses a new cluster if its name differs from a site's only in ways that the names of
-// Kubernetes can't express. Its manifests would replace that site's agent.
+// refuseSecondName refuses a new cluster whose name differs from an existing site's name only in case, or in the use of
+// ".", "_" and "-". Both would get the same Kubernetes names, so the new agent's manifests would replace the existing
+// agent.
 func refuseSecondName(r storage.Reader, name string) error {
 	sites, err := storage.SiteNames(r)
 	dashes := strings.NewReplacer(".", "-", "_", "-")
@@ -149,13 +150,13 @@ func issueToken(rq web.Request, c model.Cluster, asked model.JoinRequest, ticket
 	plans.RecordFreeze(rq, c.Name, *ticket.Effects, res)
 	return token, changeSite(rq, c.Name, func(site *storage.Site) bool {
 		site.NextToken, site.Replace, site.NextByOperator = identity.HashOf([]byte(token)).String(), asked.Replace, isBelowAdmin(rq)
-		site.NextRestore = wishedKeys(ticket)
+		site.NextRestore = keysToRestore(ticket)
 		site.KubectlAsked = site.KubectlAsked || asked.Kubectl
 		return true
 	})
 }
 
-// RevokeAgent ends the tokens of a cluster's agent, and so its tunnel. The units keep running.
+// RevokeAgent invalidates the tokens of a cluster's agent, which also closes its tunnel. The units keep running.
 func RevokeAgent(rq web.Request, name string) error {
 	if _, found, err := storedCluster(rq, name); err != nil || !found {
 		return cmp.Or(err, web.ClusterMissing(name))
@@ -168,8 +169,8 @@ func RevokeAgent(rq web.Request, name string) error {
 	})
 }
 
-// changeSite stores a change to a site's record, which its agent changes with each connection. change reports
-// whether there is one.
+// changeSite reads a site's record, calls change, and stores the record if change returns true. It retries after a
+// conflict, because the record also changes each time the agent connects.
 func changeSite(rq web.Request, name string, change func(*storage.Site) bool) error {
 	for attempt := 1; ; attempt++ {
 		site, err := web.Query(rq, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, name) })
@@ -181,8 +182,8 @@ func changeSite(rq web.Request, name string, change func(*storage.Site) bool) er
 			return err
 		}
 		res, err := rq.Apply(put, "")
-		if res.Code != model.CodeFailedPrecondition || attempt == web.MaxChanges {
-			rq.Node.SeeWrite(res.Index)
+		if res.Code != model.CodeFailedPrecondition || attempt == web.MaxUpdateAttempts {
+			rq.Node.WaitForWriteInClusterView(res.Index)
 			return err
 		}
 	}

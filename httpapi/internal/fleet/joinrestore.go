@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// joinBody is a model.JoinRequest as it arrives, where an absent restore differs from false.
+// joinBody is the JSON body of a model.JoinRequest. It tells an absent "restore" field from false.
 type joinBody struct {
 	model.JoinRequest
 	Restore *bool `json:"restore"`
@@ -25,7 +25,8 @@ func (b joinBody) request() model.JoinRequest {
 	return asked
 }
 
-// planRestores returns model.JoinTicket.Restores.
+// planRestores lists the deployments that have a volume at a site whose machine is being replaced, each with the time
+// up to which its objects can be restored. It returns nil if the request replaces no machine, or asks to start empty.
 func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]model.JoinRestore, error) {
 	if asked.Restore && !asked.Replace {
 		return nil, web.InvalidField("restore", "needs replace, because it is for a new machine")
@@ -59,7 +60,8 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 	return &restores, nil
 }
 
-// onVolumesIn returns the deployments that have served from a volume in a cluster, each with its owner and one unit.
+// onVolumesIn returns the deployments that have served from a volume in a cluster. Each comes with the identity of its
+// project, and with one of its units there.
 func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _ error) {
 	err := storage.UnitsOnCluster(r, cluster, func(key, id string) (bool, error) {
 		record, err := r.Get(storage.UnitKey(key, cluster, id))
@@ -80,7 +82,9 @@ func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _
 	return subjects, err
 }
 
-// savedUntil returns model.JoinRestore.Until. Without scheduled backups, or without a guard, the leader decides no loss.
+// savedUntil returns the time up to which a deployment's objects at a site are saved in backups and collected changes.
+// It returns the zero time if nothing would be restored. That includes a deployment without scheduled backups or
+// without a guard, because the leader then can't detect that objects were lost.
 func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, error) {
 	if s.EffectiveBackup() == nil || s.Units[0].VolumeID == "" {
 		return time.Time{}, nil
@@ -92,15 +96,15 @@ func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, e
 	if len(all) == 0 {
 		return time.Time{}, err
 	}
-	_ = rq.Node.ObjectBackups.NoteChanges(rq.Node.Closing, s.Owner, all) // the time of the backup is a lower bound
+	_ = rq.Node.ObjectBackups.SetChangesUntil(rq.Node.Closing, s.Owner, all) // the time of the backup is a lower bound
 	if all[0].ChangesUntil.IsZero() {
 		return all[0].CreatedAt, nil
 	}
 	return all[0].ChangesUntil, nil
 }
 
-// wishedKeys returns storage.Site.NextRestore.
-func wishedKeys(ticket model.JoinTicket) (keys []string) {
+// keysToRestore returns the keys of the deployments in a join ticket that have saved objects to restore.
+func keysToRestore(ticket model.JoinTicket) (keys []string) {
 	if ticket.Restores == nil {
 		return nil
 	}

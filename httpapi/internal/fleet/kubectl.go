@@ -17,21 +17,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// KubernetesRoute leads to the API server of a site. docs/security.md has the threat model.
+// KubernetesRoute is the route that proxies requests to the Kubernetes API server of a site. docs/security.md has the
+// threat model.
 const KubernetesRoute = "/api/v1/clusters/{name}/kubernetes/{path:*}"
 
-// answerTimeout exceeds the minute that an API server gives itself. standingInterval is how soon a revoked token ends
-// its streams.
-const answerTimeout, standingInterval = 2 * time.Minute, time.Second
+// answerTimeout is how long a site may take to begin its response; it is longer than the API server's own timeout of a
+// minute. rightsCheckInterval is how often an open stream checks the caller's rights again, so that a revoked token
+// ends its streams.
+const answerTimeout, rightsCheckInterval = 2 * time.Minute, time.Second
 
-// askedHeaders are the only headers that a site gets, so that it never sees a credential.
-var askedHeaders = []string{
+// forwardedRequestHeaders are the only request headers that are forwarded to a site, so that the site never sees a
+// credential.
+var forwardedRequestHeaders = []string{
 	"Accept", "Accept-Encoding", "Content-Type", "If-None-Match", "User-Agent",
 	"Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Protocol", "Sec-Websocket-Version", "X-Stream-Protocol-Version",
 }
 
-// Kubernetes passes an admin's request on to the Kubernetes of a site.
-func Kubernetes(rq web.Request, cluster string) error {
+// ProxyToKubernetes forwards an admin's request to the Kubernetes API server of a site, through the site's agent.
+func ProxyToKubernetes(rq web.Request, cluster string) error {
 	if err := admitKubectl(rq, cluster); err != nil {
 		return err
 	}
@@ -41,10 +44,10 @@ func Kubernetes(rq web.Request, cluster string) error {
 	}
 	ctx, cancel := context.WithCancel(rq.Node.Closing)
 	unanswered := time.AfterFunc(answerTimeout, cancel)
-	answer, err := rq.Node.Sites.Kubectl(cluster, request.WithContext(ctx)) //nolint:bodyclose // it is closed with ctx
+	answer, err := rq.Node.Sites.ForwardKubectl(cluster, request.WithContext(ctx)) //nolint:bodyclose // it is closed with ctx
 	if err == nil {
 		context.AfterFunc(ctx, func() { _ = answer.Body.Close() })
-		err = disarm(answer, request, cluster)
+		err = sanitizeResponse(answer, request, cluster)
 	}
 	if err != nil {
 		unanswered.Stop()
@@ -52,19 +55,21 @@ func Kubernetes(rq web.Request, cluster string) error {
 		return err
 	}
 	answer.Header.Set(string(web.HeaderRequestID), rq.ID())
-	node, standing := rq.Node, rq.Standing()
+	node, standing := rq.Node, rq.Authorization()
 	stream := kubectlStream{conn: rq.Ctx.Conn(), answer: answer, request: request, end: cancel}
 	rq.Ctx.SetStatusCode(answer.StatusCode)
 	web.Hijack(rq.Ctx, func(buffered net.Conn) {
 		unanswered.Stop()
-		stream.serve(ctx, buffered, func() bool { return standing.Check(ctx) == nil }, func() bool { return node.Sites.StillConsents(ctx, cluster) })
+		stream.serve(ctx, buffered, func() bool { return standing.Check(ctx) == nil }, func() bool { return node.Sites.StillAllowsKubectl(ctx, cluster) })
 	})
 	return nil
 }
 
-// admitKubectl checks what the middleware does not know. That has checked the role, if auth.mode is enforce.
+// admitKubectl makes the checks of a kubectl request that the middleware does not make. The middleware has already
+// checked the caller's role, if auth.mode is enforce.
 func admitKubectl(rq web.Request, cluster string) error {
-	// A browser adds cookies, Basic passwords and certificates by itself, so a link could make it load a site's answer.
+	// Accept only a Bearer token. A browser adds cookies, Basic passwords and certificates by itself, so a link could
+	// otherwise make it load a site's response.
 	token, isBasic := web.SplitAuthorization(rq.Ctx.Request.Header.Peek("Authorization"))
 	switch {
 	case web.AuthMode(rq) != config.AuthEnforce:
@@ -75,7 +80,7 @@ func admitKubectl(rq web.Request, cluster string) error {
 	switch c, found, err := storedCluster(rq, cluster); {
 	case err != nil || !found:
 		return cmp.Or(err, web.ClusterMissing(cluster))
-	case !rq.Ctx.IsTLS() && !web.IsTrusted(*rq.Node.Proxies.Load(), web.PeerAddr(rq.Ctx)):
+	case !rq.Ctx.IsTLS() && !web.IsTrustedProxy(*rq.Node.TrustedProxies.Load(), web.PeerAddr(rq.Ctx)):
 		return model.Errorf(model.CodeForbidden, "kubectl reaches sites only over HTTPS; if a proxy ends TLS, name it in server.trusted_proxies")
 	case !model.IsSiteURL(c.BaseURL) || rq.Node.Sites == nil:
 		return model.Errorf(model.CodeForbidden, "cluster %s has no agent; use its own kubeconfig", cluster)
@@ -102,7 +107,7 @@ func kubectlRequest(rq web.Request) (*http.Request, error) {
 		switch name := http.CanonicalHeaderKey(string(name)); {
 		case strings.HasPrefix(name, "Impersonate-"):
 			return nil, model.Errorf(model.CodeForbidden, "--as does not work through an agent: each request acts as the agent's account")
-		case slices.Contains(askedHeaders, name):
+		case slices.Contains(forwardedRequestHeaders, name):
 			request.Header.Add(name, string(value))
 		}
 	}

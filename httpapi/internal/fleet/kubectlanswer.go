@@ -17,22 +17,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A stolen site writes these answers, and they appear on the console's origin.
+// The responses of a site are not trusted. A stolen site can send anything, and a browser would treat it as coming from
+// the console's origin.
 
 var (
-	// answeredHeaders are the only headers that pass.
-	answeredHeaders = []string{
+	// forwardedResponseHeaders are the only headers of a site's response that are forwarded to the client.
+	forwardedResponseHeaders = []string{
 		"Audit-Id", "Content-Encoding", "Etag", "Retry-After", "Vary", "Warning",
 		"Sec-Websocket-Accept", "Sec-Websocket-Protocol", "X-Stream-Protocol-Version",
 	}
-	// inertTypes are the types of an API server's answers. A browser runs none of them.
+	// inertTypes are the content types that an API server responds with. A browser executes none of them.
 	inertTypes = []string{
 		"application/json", "application/yaml", "application/cbor", "application/cbor-seq", "application/vnd.kubernetes.protobuf", "text/plain",
 	}
 )
 
-// disarm replaces the header of a site's answer, and refuses an answer that would make a client act.
-func disarm(answer *http.Response, request *http.Request, cluster string) error {
+// sanitizeResponse replaces the headers of a site's response with safe ones. It refuses a response that would make the
+// client act, such as a redirect or a demand for credentials.
+func sanitizeResponse(answer *http.Response, request *http.Request, cluster string) error {
 	header := http.Header{
 		"Cache-Control":           {"private, no-cache"},
 		"Connection":              {"close"},
@@ -52,7 +54,7 @@ func disarm(answer *http.Response, request *http.Request, cluster string) error 
 	case !slices.Contains([]int{2, 4, 5}, status/100):
 		return model.Errorf(model.CodeClusterFailed, "cluster %s has answered with status %d, which the control plane does not pass on", cluster, status)
 	}
-	for _, name := range answeredHeaders {
+	for _, name := range forwardedResponseHeaders {
 		header[name] = answer.Header[name]
 	}
 	if kind, parameters, err := mime.ParseMediaType(answer.Header.Get("Content-Type")); err == nil && slices.Contains(inertTypes, kind) {
@@ -62,8 +64,8 @@ func disarm(answer *http.Response, request *http.Request, cluster string) error 
 	return nil
 }
 
-// kubectlStream sends one answer on a connection that it has taken over. Only so does it notice that the client of a
-// quiet watch has gone.
+// kubectlStream relays one response on a hijacked connection. Hijacking is the only way to notice that the client of an
+// idle watch has gone.
 type kubectlStream struct {
 	conn    net.Conn
 	request *http.Request
@@ -72,7 +74,8 @@ type kubectlStream struct {
 	end context.CancelFunc
 }
 
-// serve returns when either side has ended, or one of the rights. input has what the client sends after its request.
+// serve relays the response. It returns when the client or the site ends the stream, or when one of the rights
+// functions returns false. input reads what the client sends after its request.
 func (s kubectlStream) serve(ctx context.Context, input io.Reader, rights ...func() bool) {
 	var parts sync.WaitGroup
 	defer parts.Wait()
@@ -81,7 +84,7 @@ func (s kubectlStream) serve(ctx context.Context, input io.Reader, rights ...fun
 	for _, holds := range rights {
 		parts.Go(func() {
 			defer s.end()
-			for wait.For(ctx, standingInterval) {
+			for wait.For(ctx, rightsCheckInterval) {
 				if !holds() {
 					return
 				}

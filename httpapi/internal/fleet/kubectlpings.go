@@ -8,20 +8,22 @@ import (
 	"sync"
 )
 
-// An API server closes a WebSocket as soon as the last bytes are in its socket. On a thin link, kubectl's next ping
-// arrives before they have left. The kernel then resets the connection, and kubectl cp loses the end of its file. So
-// the node answers the pings. It follows only the bounds of frames (RFC 6455, section 5.2), and passes all others on.
+// This file answers kubectl's WebSocket pings on behalf of the site. An API server closes a WebSocket as soon as the
+// last bytes are in its socket buffer. On a slow link, kubectl's next ping arrives before those bytes have been sent.
+// The kernel then resets the connection, and kubectl cp loses the end of its file. The node parses only the frame
+// boundaries (RFC 6455, section 5.2), and forwards all frames other than pings.
 
 const (
 	pingFrame, pongFrame = 0x89, 0x8a
 	maskedBit, maskBytes = 0x80, 4
-	// These lengths say that the real one follows in two or in eight bytes.
+	// These values of a frame's length field mean that the real length follows in two or in eight bytes.
 	lengthIn2, lengthIn8 = 126, 127
 )
 
-// pingAnswerer carries the two directions of one WebSocket.
+// pingAnswerer relays both directions of one WebSocket, and answers the client's pings itself.
 type pingAnswerer struct {
-	// writing keeps a pong out of the middle of another frame.
+	// writing is held while a frame is written to the client, so that a pong never lands in the middle of another
+	// frame.
 	writing sync.Mutex
 	client  io.Writer
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// leftBehind describes the units that stay at the old address when c replaces a cluster, or returns
-// "" if there are none. If the new address belongs to a different CRM, nothing will delete them.
-func leftBehind(rq web.Request, c model.Cluster) (string, error) {
+// addressChangeWarning returns a warning about the units that stay at a cluster's old address when c replaces the
+// cluster, or "" if there are none. If the new address belongs to a different CRM, nothing will delete those units.
+func addressChangeWarning(rq web.Request, c model.Cluster) (string, error) {
 	present, found, err := storedCluster(rq, c.Name)
 	if err != nil || !found {
 		return "", err
 	}
-	return web.Query(rq, func(r storage.Reader) (string, error) { return documents.LeftBehind(r, present, c) })
+	return web.Query(rq, func(r storage.Reader) (string, error) { return documents.AddressChangeWarning(r, present, c) })
 }

@@ -42,11 +42,11 @@ func Logs(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	d, units, err := rq.DeveloperDeployment()
+	d, units, err := rq.AuthorizedDeployment()
 	if err != nil {
 		return err
 	}
-	if sites := d.Sites(); sites != nil && sites.Total > mostCountedClusters && q.Cluster == "" {
+	if sites := d.Sites(); sites != nil && sites.Total > maxCountedClusters && q.Cluster == "" {
 		return model.Errorf(model.CodeInvalid, "the deployment runs at %d sites: choose one with --cluster (the query parameter cluster)", sites.Total).Because(model.ReasonChooseCluster)
 	}
 	if q.Cluster != "" {
@@ -54,7 +54,7 @@ func Logs(rq web.Request) error {
 			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", d.Key, q.Cluster)
 		}
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	logs, err := rq.Node.Kubernetes.Logs(ctx, units, q)
 	if err != nil {
@@ -63,8 +63,8 @@ func Logs(rq web.Request) error {
 	return rq.AnswerLarge(&logs)
 }
 
-// Restart replaces the pod of a data grid on a volume. It responds once Kubernetes has
-// accepted the request.
+// Restart replaces the pod of a data grid that keeps its objects on a volume. It responds once Kubernetes has accepted
+// the request.
 func Restart(rq web.Request) error {
 	return withRestartable(rq, func(ctx context.Context, unit model.UnitStatus, prepared string) error {
 		if err := rq.Node.Kubernetes.Restart(ctx, unit, prepared); err != nil {
@@ -74,14 +74,16 @@ func Restart(rq web.Request) error {
 	})
 }
 
-// PrepareRestart tells what Restart would change, and has a new image pulled.
+// PrepareRestart reports what Restart would change. If the restart brings a new image, it makes the cluster pull that
+// image in advance.
 func PrepareRestart(rq web.Request) error {
 	return withRestartable(rq, func(ctx context.Context, unit model.UnitStatus, prepared string) error {
 		return rq.AnswerResult(rq.Node.Kubernetes.PrepareRestart(ctx, unit, prepared))
 	})
 }
 
-// withRestartable refuses a restart that would do harm, and otherwise lets answer try the units.
+// withRestartable refuses the restart of a data grid if that would do harm. Otherwise it calls answer for each of the
+// deployment's units, until one call succeeds.
 func withRestartable(rq web.Request, answer func(ctx context.Context, unit model.UnitStatus, prepared string) error) error {
 	prepared, _, err := rq.Query("prepared")
 	if err := cmp.Or(err, rq.RefuseEmpty("prepared")); err != nil {
@@ -110,7 +112,7 @@ func withRestartable(rq web.Request, answer func(ctx context.Context, unit model
 		}
 	}
 	var revision model.Revision
-	if _, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+	if _, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		revision, _, err = storage.DecodeRevision(r, d.Key, d.Revision)
 		return err
 	}); err != nil {
@@ -123,7 +125,7 @@ func withRestartable(rq web.Request, answer func(ctx context.Context, unit model
 	ctx, cancel := context.WithTimeout(rq.Node.Base, siteTimeout)
 	defer cancel()
 	for _, unit := range units {
-		rq.ActsOn(unit.Cluster)
+		rq.SetAuditCluster(unit.Cluster)
 		if err = answer(ctx, unit, prepared); err == nil {
 			return nil
 		}
@@ -131,14 +133,15 @@ func withRestartable(rq web.Request, answer func(ctx context.Context, unit model
 	return err
 }
 
-// restartedUnits returns the units of the request's deployment: all, or those in the cluster that it names.
+// restartedUnits returns the units of the deployment in the request path. If the request names a cluster, it returns
+// only the units in that cluster.
 func restartedUnits(rq web.Request) (d model.Deployment, units []model.UnitStatus, cluster string, err error) {
 	cluster, err = rq.QueryName("cluster")
 	if err = cmp.Or(err, rq.RefuseEmpty("cluster")); err != nil {
 		return d, nil, "", err
 	}
-	rq.ActsOn(cluster)
-	if d, units, err = rq.DeveloperDeployment(); err != nil || cluster == "" {
+	rq.SetAuditCluster(cluster)
+	if d, units, err = rq.AuthorizedDeployment(); err != nil || cluster == "" {
 		return d, units, "", err
 	}
 	all := plan.ClustersOf(units)
@@ -153,8 +156,9 @@ func RestartFunctions(rq web.Request) error {
 	return answerRestart(rq, web.Kubernetes.RestartFunctions)
 }
 
-// FunctionsRestarted answers GET /api/v1/deployments/{key}/restart-functions.
-func FunctionsRestarted(rq web.Request) error {
+// GetFunctionRestartStatus reports the progress of a restart of a deployment's functions. It answers GET
+// /api/v1/deployments/{key}/restart-functions.
+func GetFunctionRestartStatus(rq web.Request) error {
 	return answerRestart(rq, web.Kubernetes.FunctionsRestarted)
 }
 
@@ -166,7 +170,7 @@ func answerRestart(rq web.Request, ask func(web.Kubernetes, context.Context, []m
 	if len(units) == 0 {
 		return model.Errorf(model.CodeConflict, "deployment %q runs in no cluster; to see why, run oprc-pm rollout status %s", d.Key, shell.Quote(d.Key))
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(ask(rq.Node.Kubernetes, ctx, units))
 }

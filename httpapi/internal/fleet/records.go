@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ListRecords returns the records in the CRMs. An unknown cluster is invalid input.
+// ListRecords asks the CRMs for their records of the units that they run. An unknown cluster is invalid input.
 func ListRecords(rq web.Request) error {
 	q, err := recordQuery(rq)
 	if err != nil {
@@ -18,8 +18,7 @@ func ListRecords(rq web.Request) error {
 	return answerRecords(rq, q)
 }
 
-// ListClassRuntimes is ListRecords for existing clients: an unknown cluster has no
-// records.
+// ListClassRuntimes is like ListRecords, but returns an empty list for an unknown cluster, as existing clients expect.
 func ListClassRuntimes(rq web.Request) error {
 	q, err := recordQuery(rq)
 	if err != nil {
@@ -62,13 +61,13 @@ func answerRecords(rq web.Request, q model.RecordQuery) error {
 	}
 	list := model.RecordList{}
 	if rq.Node.Records != nil {
-		ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+		ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 		defer ctx.Release()
 		if list, err = rq.Node.Records.List(ctx, q); err != nil {
 			return err
 		}
 	}
-	units, err := rq.ShownUnits()
+	units, err := rq.VisibleUnits()
 	if err != nil {
 		return err
 	}
@@ -86,22 +85,22 @@ func answerRecords(rq web.Request, q model.RecordQuery) error {
 	return rq.AnswerValue(records)
 }
 
-// GetRecord returns one record, by the id of its unit or the key of its deployment.
+// GetRecord returns a CRM's record of one unit, by the id of the unit or the key of its deployment.
 func GetRecord(rq web.Request) error {
 	id, cluster, err := unitAddress(rq)
 	if err != nil {
 		return err
 	}
-	if id, err = unitMeant(rq, id, cluster); err != nil {
+	if id, err = resolveUnitID(rq, id, cluster); err != nil {
 		return err
 	}
-	if err := rq.MayHear(id); err != nil {
+	if err := rq.RequireVisibleUnit(id); err != nil {
 		return err
 	}
 	if rq.Node.Records == nil {
 		return noCRM()
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(rq.Node.Records.Get(ctx, id, cluster))
 }
@@ -118,10 +117,10 @@ func unitAddress(rq web.Request) (id, cluster string, err error) {
 	return id, cluster, err
 }
 
-// unitMeant returns the id of the unit that a request refers to. The request may give a
+// resolveUnitID returns the id of the unit that a request refers to. The request may give a
 // deployment's key instead, because a POST of a deployment returns that as the id. It then refers
 // to the deployment's newest unit, in the given cluster if one is named.
-func unitMeant(rq web.Request, id, cluster string) (string, error) {
+func resolveUnitID(rq web.Request, id, cluster string) (string, error) {
 	var units []model.UnitStatus
 	_, err := rq.View(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		units, err = storage.DecodeUnits(r, id)
@@ -183,16 +182,16 @@ func DeploymentStatus(rq web.Request) error {
 		if found {
 			return rq.AnswerValue(answer)
 		}
-	} else if id, err = unitMeant(rq, id, cluster); err != nil {
+	} else if id, err = resolveUnitID(rq, id, cluster); err != nil {
 		return err
 	}
-	if err := rq.MayHear(id); err != nil {
+	if err := rq.RequireVisibleUnit(id); err != nil {
 		return err
 	}
 	if rq.Node.Records == nil {
 		return noCRM()
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(rq.Node.Records.Status(ctx, id, cluster))
 }
@@ -223,7 +222,7 @@ func recordedStatus(rq web.Request, key string) (answer statusAnswer, found bool
 	default:
 		answer.Status = "Pending"
 	}
-	if text := whyNot(d); text != "" {
+	if text := whyNotRunning(d); text != "" {
 		answer.Message = &text
 	}
 	if d.UpdatedAt != nil {
@@ -232,8 +231,8 @@ func recordedStatus(rq web.Request, key string) (answer statusAnswer, found bool
 	return answer, true, nil
 }
 
-// whyNot returns the deployment's own message about why it is not running.
-func whyNot(d model.Deployment) string {
+// whyNotRunning returns the deployment's own message about why it is not running.
+func whyNotRunning(d model.Deployment) string {
 	if d.Status != nil && d.Status.LastError != "" {
 		return d.Status.LastError
 	}

@@ -60,9 +60,9 @@ func DiffRevisions(rq web.Request, key string) error {
 	return nil
 }
 
-// revisionText returns a revision's document as YAML, and below it the class.
+// revisionText returns a revision's deployment as YAML, followed by its class if withClass is true.
 func revisionText(r model.Revision, withClass bool) ([]byte, error) {
-	text, err := documents.WishOf(r.Deployment)
+	text, err := documents.SpecYAML(r.Deployment)
 	if err != nil || !withClass {
 		return text, err
 	}

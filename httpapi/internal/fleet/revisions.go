@@ -81,7 +81,7 @@ func GetRevision(rq web.Request, key string) error {
 		if err := json.Unmarshal(record, &revision); err != nil {
 			return fmt.Errorf("read revision %d of %q: %w", number, key, err)
 		}
-		return documents.AnswerWish(rq, revision.Deployment)
+		return documents.AnswerSpecYAML(rq, revision.Deployment)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, append(record, '\n'))
 }

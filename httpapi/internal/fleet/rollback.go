@@ -29,35 +29,35 @@ func RollbackDeployment(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	allowed := web.Allowed(rq)
+	allowed := web.AllowedMistakes(rq)
 	var begun uint64
 	if wanted == 0 && !dryRun {
 		name, err := rq.PathParam("key")
 		if err != nil {
 			return err
 		}
-		if begun, err = documents.BegunBefore(rq, "rollback of "+name); err != nil {
+		if begun, err = documents.FirstAttemptIndex(rq, "rollback of "+name); err != nil {
 			return err
 		}
 	}
-	var returns []plans.Return
+	var returns []plans.Rollback
 	returned := false
 	change := func(r storage.Reader, members documents.Members) error {
 		g, err := readGroup(r, members)
 		if err != nil {
 			return err
 		}
-		// The rollback was made, but its response was lost. Repeating it would roll back one
-		// revision further.
+		// This is a retry of a rollback that was made, but whose response was lost. Repeating the rollback would go
+		// back one revision further.
 		if returned = begun != 0 && g[0].ResourceVersion > begun && g.pin() != nil; returned {
-			returns = []plans.Return{{Revision: g[0].PinnedTo()}}
+			returns = []plans.Rollback{{Revision: g[0].PinnedTo()}}
 			return nil
 		}
 		returns, err = g.rollBack(rq, r, wanted, allowed)
 		return err
 	}
 	if dryRun {
-		return documents.DryRunReturn(rq, change, &returns)
+		return documents.DryRunRollback(rq, change, &returns)
 	}
 	members, res, err := documents.ChangeGroup(rq, "rollback "+strconv.FormatUint(wanted, 10), change)
 	if err != nil {
@@ -66,7 +66,7 @@ func RollbackDeployment(rq web.Request) error {
 	return answerRollback(rq, members, returns[0], res, res.Outcome != storage.Unchanged || returned)
 }
 
-func answerRollback(rq web.Request, members documents.Members, to plans.Return, res storage.Result, hasChanged bool) error {
+func answerRollback(rq web.Request, members documents.Members, to plans.Rollback, res storage.Result, hasChanged bool) error {
 	subject := "Deployment"
 	if name := members[0].Group(); name != "" {
 		subject = "Group " + name
@@ -81,17 +81,18 @@ func answerRollback(rq web.Request, members documents.Members, to plans.Return, 
 	return answerChange(rq, members, word, message, res, to.Revision)
 }
 
-// rollBack changes the members into the documents of a rollback, and describes it for each. It pins all members or
-// none, because an unchanged one would otherwise follow its package while the others stay.
-func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed model.Allowed) ([]plans.Return, error) {
-	number, err := g.returnTo(wanted, goneTargets(r))
+// rollBack changes the members' documents in memory to those of the target revision, and returns a description of the
+// rollback for each member. It pins all members or none, because an unchanged member would otherwise follow later
+// changes of its package while the others stay pinned.
+func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed model.Allowed) ([]plans.Rollback, error) {
+	number, err := g.rollbackTarget(wanted, goneTargets(r))
 	if err == nil && wanted == 0 {
 		err = g.refuseSecondRollback(number, allowed)
 	}
 	if err != nil {
 		return nil, err
 	}
-	returns := slices.Repeat([]plans.Return{{Revision: number}}, len(g))
+	returns := slices.Repeat([]plans.Rollback{{Revision: number}}, len(g))
 	if !g.isHalfPinned() && g.all(func(m member) bool { return m.isAt(number) }) {
 		g.liftPause()
 		return returns, nil
@@ -102,11 +103,11 @@ func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed
 	}
 	targets := make([]target, len(g))
 	var units []model.UnitStatus
-	for i, subject := range append([]plans.Subject{named}, named.Others...) { // they have the order of g
+	for i, subject := range append([]plans.Subject{named}, named.OtherMembers...) { // they have the order of g
 		if targets[i], err = g[i].targetOf(rq, r, subject, number); err != nil {
 			return nil, err
 		}
-		returns[i].Restores, units = targets[i].moved, append(units, subject.Have...)
+		returns[i].RestoredDocument, units = targets[i].moved, append(units, subject.RecordedUnits...)
 	}
 	returns[0].Notice = g.rollbackWarning(number, units)
 	return returns, g.restore(targets)
@@ -118,15 +119,16 @@ func (g group) liftPause() {
 	}
 }
 
-// target is the revision that a member returns to, with its class.
+// target is the revision that a member is rolled back to, with the member's current package.
 type target struct {
 	model.Revision
 	pkg *model.Package
-	// moved is its document, if that has got the sites of today.
+	// moved is the revision's deployment document with the current selection of sites. It is nil if the rollback
+	// restores the document unchanged.
 	moved *model.Deployment
 }
 
-// targetOf returns the member's part of a rollback, or why that can't run.
+// targetOf returns the revision that this member is rolled back to, or an error if that revision can't run.
 func (m member) targetOf(rq web.Request, r storage.Reader, subject plans.Subject, number uint64) (target, error) {
 	to := target{Revision: m.part(number)}
 	if to.Withdrawn {
@@ -156,14 +158,14 @@ func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.
 	if !s.Deployment.Everywhere() || node.PlanInput == nil {
 		return to
 	}
-	moved := h.AtTodaysSites(to, &s.Deployment, func(name string) model.Cluster {
+	moved := h.WithCurrentSites(to, &s.Deployment, func(name string) model.Cluster {
 		document, _ := r.Get(storage.ClusterKey(name)) // the name may be that of an environment
 		cluster, _ := model.ParseCluster(document)
 		return cluster
 	})
 	s.Deployment = moved.Restore(&s.Deployment)
 	in := plans.Input(node, s)
-	if made, err := plan.Make(in); err != nil || plans.Keep(made, s, in.Clusters).DropsSites {
+	if made, err := plan.Make(in); err != nil || plans.MergeWithUnits(made, s, in.Clusters).DropsSites {
 		return to
 	}
 	return moved
@@ -171,14 +173,15 @@ func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.
 
 // restore writes the targets into the members.
 func (g group) restore(targets []target) error {
-	// A file that was merely reverted has rejected nothing.
+	// rejects is true if the rollback must mark a later revision as rejected. Merely reverting a file does not do that,
+	// so the rollback is needed even if the documents already have the target's content.
 	h, to := g.common(), &targets[0].Revision
-	rejects := h.IsWayBack(to) && slices.ContainsFunc(h, func(r model.Revision) bool {
+	rejects := h.IsGoodRollbackTarget(to) && slices.ContainsFunc(h, func(r model.Revision) bool {
 		return r.Revision > to.Revision && !r.HasContentOf(to) && !h.Rejects(r.Revision)
 	})
 	isNeeded := rejects || g.isHalfPinned()
 	for i, m := range g {
-		same, err := m.asksFor(targets[i])
+		same, err := m.hasContentOf(targets[i])
 		if err != nil {
 			return err
 		}
@@ -194,8 +197,8 @@ func (g group) restore(targets []target) error {
 	return nil
 }
 
-// asksFor reports whether the member's document has the content of a target already.
-func (m member) asksFor(to target) (bool, error) {
+// hasContentOf reports whether the member's document already has the content of the rollback's target.
+func (m member) hasContentOf(to target) (bool, error) {
 	if to.Withdrawn || m.IsWithdrawn() {
 		return to.Withdrawn == m.IsWithdrawn(), nil
 	}
@@ -204,9 +207,9 @@ func (m member) asksFor(to target) (bool, error) {
 	return same && to.Runs(class), err
 }
 
-// isAt reports whether a deployment runs a revision, or is rolling it out. A rollback to that
-// revision would only pin the deployment to the revision's class and functions, whereas a deployment that
-// names no functions follows its package. A failed revision is worth retrying.
+// isAt reports whether a deployment already runs a revision, or is rolling it out. A rollback to that revision would
+// only pin the deployment to the revision's class and functions, whereas a deployment that names no functions follows
+// its package. isAt is false if the rollout of the revision has failed, so that a rollback can retry it.
 func (m member) isAt(number uint64) bool {
 	s := m.RolloutStatus
 	return s != nil && s.Revision == number && s.Generation == m.Generation && m.ObservedGeneration == m.Generation &&

@@ -17,18 +17,20 @@ type member struct {
 	history rollout.History
 }
 
-// group holds the members of a group, the one in the request's path first, or one deployment that is in no group.
+// group holds the members of a rollout group, or one deployment that is in no group. The deployment in the request path
+// comes first.
 type group []member
 
-// readGroup reads the members' revisions. Each member gets a part in each revision of the group.
+// readGroup reads the members' revisions. A member that was not part of one of the group's revisions gets a placeholder
+// for it, marked as withdrawn.
 func readGroup(r storage.Reader, members documents.Members) (group, error) {
-	histories, subjects := make([]rollout.History, len(members)), make([]rollout.Subject, len(members))
+	histories, subjects := make([]rollout.History, len(members)), make([]rollout.DeploymentInput, len(members))
 	for i, d := range members {
 		revisions, err := storage.DecodeRevisions(r, d.Key)
 		if err != nil {
 			return nil, err
 		}
-		histories[i], subjects[i] = revisions, rollout.Subject{Deployment: d, History: revisions}
+		histories[i], subjects[i] = revisions, rollout.DeploymentInput{Deployment: d, History: revisions}
 	}
 	name := members[0].Group()
 	if name == "" { // it may have been withdrawn from a group that it has left since
@@ -38,7 +40,7 @@ func readGroup(r storage.Reader, members documents.Members) (group, error) {
 		return nil, model.Errorf(model.CodeUnavailable, "deployments have just joined group %s, and the leader has not stored their first common revision yet; try again", name)
 	}
 	g := make(group, len(members))
-	for i, h := range rollout.Pad(histories) {
+	for i, h := range rollout.PadHistories(histories) {
 		g[i] = member{members[i], h}
 	}
 	return g, nil
@@ -58,7 +60,8 @@ func (g group) all(is func(member) bool) bool {
 	return !g.any(func(m member) bool { return !is(m) })
 }
 
-// common returns the first member's parts of the revisions that all members share. All parts have the same standing.
+// common returns the revisions that all members share, as the first member has stored them. Whether a revision is good
+// or rejected is the same for all members.
 func (g group) common() rollout.History {
 	name, h := g[0].Group(), g[0].history
 	if name == "" {
@@ -85,17 +88,18 @@ func (g group) pin() *model.Revision {
 	return g.common().Find(g[0].PinnedTo())
 }
 
-// isHalfPinned reports whether only some members are pinned. That holds the group's releases.
+// isHalfPinned reports whether a rollback has pinned some members but not all. The group's releases are blocked while
+// that is so.
 func (g group) isHalfPinned() bool {
 	return g.any(func(m member) bool { return (m.PinnedTo() == 0) != (g[0].PinnedTo() == 0) })
 }
 
-// part returns the member's part of a revision, or the zero value.
+// part returns this member's own record of the group's revision with the given number, or the zero value.
 func (m member) part(number uint64) model.Revision {
 	return *cmp.Or(m.history.Find(number), &model.Revision{})
 }
 
-// differsIn reports whether the member has other content in one revision than in another.
+// differsIn reports whether the member's content differs between two revisions.
 func (m member) differsIn(one, other uint64) bool {
 	a, b := m.part(one), m.part(other)
 	return a.Template != b.Template || classesDiffer(a, b)

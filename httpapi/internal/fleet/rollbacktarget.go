@@ -13,18 +13,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// returnTo returns the number of a rollback's target, and chooses one if wanted is 0. gone returns the targets that no
-// longer exist; a revision with such targets is never chosen automatically.
-func (g group) returnTo(wanted uint64, gone func(envs []string) ([]string, error)) (uint64, error) {
+// rollbackTarget returns the number of the revision to roll back to, and chooses one if wanted is 0. gone returns those
+// of the given clusters and environments that no longer exist. A revision that targets one of them is never chosen
+// automatically.
+func (g group) rollbackTarget(wanted uint64, gone func(envs []string) ([]string, error)) (uint64, error) {
 	if wanted != 0 {
 		return wanted, g.requireRevision(wanted)
 	}
 	r, present := g.defaultTarget()
 	switch {
 	case r == nil && g[0].PinnedTo() == 0:
-		return 0, model.Errorf(model.CodeConflict, "%s has no earlier revision that ran everywhere; choose a revision%s", g, g.wayOut())
+		return 0, model.Errorf(model.CodeConflict, "%s has no earlier revision that ran everywhere; choose a revision%s", g, g.preGroupHint())
 	case r == nil:
-		return 0, model.Errorf(model.CodeConflict, "%s was rolled back to revision %d, and no earlier retained revision ran everywhere; choose a revision%s", g, g[0].PinnedTo(), g.wayOut())
+		return 0, model.Errorf(model.CodeConflict, "%s was rolled back to revision %d, and no earlier retained revision ran everywhere; choose a revision%s", g, g[0].PinnedTo(), g.preGroupHint())
 	case !r.HasContentOf(&present) && g.sameButProject(r.Revision, present.Revision):
 		return 0, model.Errorf(model.CodeConflict, "revision %d of %s would be next, but it has the same document as the present one; "+
 			"if oprc-pm project move gave it other Secrets, move the package back, or else choose the revision to roll back to", r.Revision, g)
@@ -39,8 +40,9 @@ func (g group) returnTo(wanted uint64, gone func(envs []string) ([]string, error
 	return r.Revision, err
 }
 
-// refuseSecondRollback refuses a default target that precedes the revision to which the leader has rolled back by itself.
-// The caller has heard of the bad release, and would take the good one away.
+// refuseSecondRollback refuses a rollback without an explicit revision if the leader has already rolled back
+// automatically, and target is older than the revision that the leader restored. The caller probably means to undo the
+// bad release, but would remove the good one.
 func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error {
 	good := g[0].PinnedTo()
 	if target >= good || !g.any(member.wasRolledBackByLeader) || !g.any(func(m member) bool { return m.differsIn(target, good) }) {
@@ -53,20 +55,21 @@ func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error 
 
 // wasRolledBackByLeader reports whether the member's pin comes from an automatic rollback.
 func (m member) wasRolledBackByLeader() bool {
-	// The status lags behind the leader's own write, which makes one generation.
+	// The status lags behind the leader's write of the rollback, which raises the generation by one.
 	if m.RolledBack() != nil || m.RolloutStatus.AboutToReturn() && m.Generation == m.RolloutStatus.Generation+1 {
 		return true
 	}
-	// A pause or a change of the package clears RolledBack, but the history still has a failure that no user has undone.
+	// A pause or a change of the package clears RolledBack. The history then still shows that the previous revision was
+	// rejected for a failure, and not by a user.
 	failure := m.part(m.Revision - 1).Rejected
 	isAutomatic := m.Rollout != nil && m.Rollout.OnFailure == model.OnFailureRollback
 	return isAutomatic && m.part(m.Revision).ReturnTarget() == m.PinnedTo() && failure != nil && failure.Cause != "" && failure.By == ""
 }
 
-// leaveTheGroup says how a deployment gets back to a revision of its own.
+// leaveTheGroup tells a user how to roll a deployment back to a revision that is not one of its group's.
 const leaveTheGroup = "leave the group first: remove rollout.group from the deployment, and apply it"
 
-// requireRevision refuses a revision that is not stored, or that is not the group's.
+// requireRevision refuses a revision that is not stored, or that dates from before the group had its current members.
 func (g group) requireRevision(number uint64) error {
 	common := g.common()
 	isEarlier := g[0].Group() != "" && len(common) > 0 && number < common[0].Group.Since
@@ -79,8 +82,9 @@ func (g group) requireRevision(number uint64) error {
 	return revisionMissing(g[0].Key, number)
 }
 
-// wayOut returns a hint if members have revisions from before their group, and otherwise "".
-func (g group) wayOut() string {
+// preGroupHint returns a hint on how to roll back to a revision from before the group had its current members, or "" if
+// there is no such revision.
+func (g group) preGroupHint() string {
 	common := g.common()
 	if g[0].Group() == "" || len(common) == 0 || common[0].Group.Since == 1 {
 		return ""
@@ -88,8 +92,9 @@ func (g group) wayOut() string {
 	return fmt.Sprintf("; for one before %d, %s", common[0].Group.Since, leaveTheGroup)
 }
 
-// defaultTarget returns the revision that an undo restores, or nil. present is the revision that the documents ask
-// for, or zero if a document has changed since that one passed.
+// defaultTarget returns the revision that a rollback restores if the user names none, or nil. present is the revision
+// that the stored documents ask for. It is the zero value if a document has changed since the newest revision passed
+// its rollout.
 func (g group) defaultTarget() (target *model.Revision, present model.Revision) {
 	h := g.common()
 	newest, pin := *cmp.Or(h.Find(g.newest()), &model.Revision{}), g.pin()
@@ -100,26 +105,28 @@ func (g group) defaultTarget() (target *model.Revision, present model.Revision) 
 	isOpen := newest.GoodSince == nil
 	switch {
 	case pin != nil && (!isRead || !isOpen && (newest.IsReturn() || pin.Revision == newest.Revision)):
-		return g.wayBackFrom(pin.Revision), *pin // each further undo goes back one more
+		return g.goodRevisionBefore(pin.Revision), *pin // each further undo goes back one more
 	case isOpen: // if the file was reverted, its content is what the user wants
-		return cmp.Or(newestWayBack(h, newest.HasContentOf), newestWayBack(h, nil)), newest
+		return cmp.Or(newestGoodRevision(h, newest.HasContentOf), newestGoodRevision(h, nil)), newest
 	case !g.all(isNewest):
-		return newestWayBack(h, nil), model.Revision{}
+		return newestGoodRevision(h, nil), model.Revision{}
 	}
-	return g.wayBackFrom(newest.Revision), newest
+	return g.goodRevisionBefore(newest.Revision), newest
 }
 
-// wayBackFrom returns the newest good revision before another one in which some member differs, or nil.
-func (g group) wayBackFrom(from uint64) *model.Revision {
-	return newestWayBack(g.common(), func(r *model.Revision) bool {
+// goodRevisionBefore returns the newest good revision that is older than from, and in which some member's content
+// differs from revision from. It returns nil if there is none.
+func (g group) goodRevisionBefore(from uint64) *model.Revision {
+	return newestGoodRevision(g.common(), func(r *model.Revision) bool {
 		return r.Revision < from && g.any(func(m member) bool { return m.differsIn(r.Revision, from) })
 	})
 }
 
-// newestWayBack returns the newest good and unrejected revision that fits, or nil. fits may be nil.
-func newestWayBack(h rollout.History, fits func(*model.Revision) bool) *model.Revision {
+// newestGoodRevision returns the newest revision that is good, is not rejected, and satisfies fits, or nil. A nil fits
+// accepts any revision.
+func newestGoodRevision(h rollout.History, fits func(*model.Revision) bool) *model.Revision {
 	for i := range slices.Backward(h) {
-		if h.IsWayBack(&h[i]) && (fits == nil || fits(&h[i])) {
+		if h.IsGoodRollbackTarget(&h[i]) && (fits == nil || fits(&h[i])) {
 			return &h[i]
 		}
 	}
@@ -133,8 +140,8 @@ func (g group) rollbackWarning(to uint64, units []model.UnitStatus) string {
 		return fmt.Sprintf("revision %d was rejected, so it goes out as an ordinary release, and waits for windows", to)
 	}
 	runsNewer := func(u model.UnitStatus) bool { return u.Revision > to }
-	next := g.wayBackFrom(to)
-	if next == nil || h[len(h)-1].GoodSince != nil || !h.IsWayBack(h.Find(to)) || slices.ContainsFunc(units, runsNewer) {
+	next := g.goodRevisionBefore(to)
+	if next == nil || h[len(h)-1].GoodSince != nil || !h.IsGoodRollbackTarget(h.Find(to)) || slices.ContainsFunc(units, runsNewer) {
 		return ""
 	}
 	return fmt.Sprintf("no cluster runs anything newer than revision %d, so none goes back; if that revision is the bad one, run oprc-pm rollout undo %s --to-revision %d",

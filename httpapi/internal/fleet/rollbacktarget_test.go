@@ -21,14 +21,14 @@ func TestRollbackDoesNotUndoAMove(t *testing.T) {
 	d := document
 	d.Revision = 2
 	none := func([]string) ([]string, error) { return nil, nil }
-	if _, err := (group{{&d, revisions}}).returnTo(0, none); model.CodeOf(err) != model.CodeConflict || !strings.Contains(err.Error(), "move the package back") {
+	if _, err := (group{{&d, revisions}}).rollbackTarget(0, none); model.CodeOf(err) != model.CodeConflict || !strings.Contains(err.Error(), "move the package back") {
 		t.Errorf("got %v, want a conflict that says what to do", err)
 	}
-	if to, err := (group{{&d, revisions}}).returnTo(1, none); err != nil || to != 1 {
+	if to, err := (group{{&d, revisions}}).rollbackTarget(1, none); err != nil || to != 1 {
 		t.Errorf("named: got revision %d, %v, want 1", to, err)
 	}
 	revisions[1].Deployment.TargetEnvs = []string{"a"}
-	if to, err := (group{{&d, revisions}}).returnTo(0, none); err != nil || to != 1 {
+	if to, err := (group{{&d, revisions}}).rollbackTarget(0, none); err != nil || to != 1 {
 		t.Errorf("another document: got revision %d, %v, want 1", to, err)
 	}
 }
@@ -48,11 +48,11 @@ func TestRollbackSkipsRejectedRevisions(t *testing.T) {
 	d := model.Deployment{Rollout: &model.Rollout{ReturnTo: 4}}
 	d.Revision = 6
 	none := func([]string) ([]string, error) { return nil, nil }
-	if to, err := (group{{&d, revisions}}).returnTo(0, none); err != nil || to != 1 {
+	if to, err := (group{{&d, revisions}}).rollbackTarget(0, none); err != nil || to != 1 {
 		t.Errorf("got revision %d, %v, want 1", to, err)
 	}
 	revisions[1].GoodSince = nil
-	if to, err := (group{{&d, revisions}}).returnTo(0, none); err != nil || to != 3 {
+	if to, err := (group{{&d, revisions}}).rollbackTarget(0, none); err != nil || to != 3 {
 		t.Errorf("after a return to a revision that never passed: got revision %d, %v, want 3", to, err)
 	}
 }
@@ -70,7 +70,7 @@ func TestRollbackOfAnOpenUpdate(t *testing.T) {
 		}
 		var d model.Deployment
 		d.Revision = 4
-		to, err := (group{{&d, revisions}}).returnTo(0, func([]string) ([]string, error) { return nil, nil })
+		to, err := (group{{&d, revisions}}).rollbackTarget(0, func([]string) ([]string, error) { return nil, nil })
 		warning := group{{&d, revisions}}.rollbackWarning(to, []model.UnitStatus{{Revision: 3}})
 		if err != nil || to != want || strings.HasSuffix(warning, "--to-revision 2") != (want == 3) {
 			t.Errorf("with content %s: got revision %d, %v, and the warning %q; want %d", template, to, err, warning, want)
@@ -97,7 +97,7 @@ func shop(since uint64, templates ...string) group {
 			}
 		}
 	}
-	for i, h := range rollout.Pad(histories) {
+	for i, h := range rollout.PadHistories(histories) {
 		g[i].history = h
 	}
 	return g
@@ -120,7 +120,7 @@ func TestTheTargetOfAGroup(t *testing.T) {
 		"before the baseline":                   {shop(2, "abb", "xyz"), 1, refused},
 		"before the baseline, for a new member": {shop(2, "--x", "abb"), 1, refused},
 	} {
-		got, err := c.group.returnTo(c.wanted, none)
+		got, err := c.group.rollbackTarget(c.wanted, none)
 		if c.want == refused {
 			if model.CodeOf(err) != model.CodeConflict || !strings.Contains(err.Error(), "remove rollout.group") {
 				t.Errorf("%s: got %v, want a conflict that says how to leave the group", name, err)

@@ -23,9 +23,10 @@ func PauseDeployment(rq web.Request) error {
 	return pause(rq, true, "paused")
 }
 
-// ResumeDeployment lifts a pause. It retries a rollout that has stopped: a stop belongs to one
-// generation, so pausing first creates a new one. It lets the documents replace what differing
-// clusters run. Or it only approves the revision that the request names.
+// ResumeDeployment lifts the pause of a rollout. It also retries a rollout that has stopped; a stop applies to one
+// generation, so it pauses first to create a new generation. If the rollout waits because the clusters run something
+// other than the documents say, a resume allows the documents to replace that. If the request names a revision,
+// ResumeDeployment only approves that revision.
 func ResumeDeployment(rq web.Request) error {
 	revision, err := wantedRevision(rq)
 	if err != nil {
@@ -48,13 +49,14 @@ func ResumeDeployment(rq web.Request) error {
 		if err != nil {
 			return err
 		}
-		// The client's version matched, and the pause has created a new one.
+		// The client's If-Match was checked by the pause, which has created a new version. It must not be checked
+		// again.
 		rq.Ctx.Request.Header.Del(fasthttp.HeaderIfMatch)
 	}
 	return pause(rq, false, "resumed")
 }
 
-// approve lets a revision go beyond its canaries, if its rollout waits for that.
+// approve lets a revision proceed beyond its canary clusters, if its rollout waits for an approval.
 func approve(rq web.Request, number uint64) error {
 	members, res, err := documents.ChangeGroup(rq, "approve "+strconv.FormatUint(number, 10), func(r storage.Reader, members documents.Members) error {
 		for _, d := range members {
@@ -69,12 +71,12 @@ func approve(rq web.Request, number uint64) error {
 	}
 	word := "approved"
 	if res.Outcome == storage.Unchanged {
-		word = web.OutcomeWord(res.Outcome)
+		word = web.OutcomeText(res.Outcome)
 	}
 	return answerChange(rq, members, word, fmt.Sprintf("Revision %d is approved", number), res, number)
 }
 
-// approveMember writes into a deployment the approval of its own part of a revision.
+// approveMember records in one member's document that the member's revision with the given number is approved.
 func approveMember(r storage.Reader, d *model.Deployment, number uint64) error {
 	revision, found, err := storage.DecodeRevision(r, d.Key, number)
 	switch {
@@ -117,10 +119,10 @@ func stoppedRollout(members documents.Members) bool {
 
 func isPaused(d *model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paused }
 
-// LoseObjects allows a deployment's change that is waiting, or about to wait, to delete data
+// AllowObjectLoss allows a deployment's change that is waiting, or about to wait, to delete data
 // grids together with their objects. The permission covers only the current plan; a later plan
 // waits again. It does not cover the other members of a group.
-func LoseObjects(rq web.Request) error {
+func AllowObjectLoss(rq web.Request) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
@@ -135,14 +137,15 @@ func LoseObjects(rq web.Request) error {
 		if err != nil {
 			return model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 		}
-		made = plans.Keep(made, subject, in.Clusters)
-		// An update that was given up loses nothing more, but the way back may.
+		made = plans.MergeWithUnits(made, subject, in.Clusters)
+		// An update that was given up deletes no more objects, but the rollback to the good revision may. So use the
+		// plan of the good revision.
 		wasGivenUp := d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseRollbackHindered
 		if good := plans.ReadRollout(rq.Node, subject, in, &made).GoodPlan; wasGivenUp && good != nil {
 			made = *good
 		}
-		if lost = len(made.Stakes) > 0; lost {
-			d.AllowLoss(made.Allowance(subject.Deployment.Generation))
+		if lost = len(made.UnitsAtStake) > 0; lost {
+			d.AllowLoss(made.LossPermission(subject.Deployment.Generation))
 		}
 		return nil
 	})
@@ -151,14 +154,15 @@ func LoseObjects(rq web.Request) error {
 	}
 	word, message := "allowed", "The change may delete data grids and the objects in them"
 	if !lost {
-		word, message = web.OutcomeWord(storage.Unchanged), "No change of the deployment is waiting for this permission"
+		word, message = web.OutcomeText(storage.Unchanged), "No change of the deployment is waiting for this permission"
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, append(appendChange(nil, d.Key, word, message, res), '}', '\n'))
 }
 
 func pause(rq web.Request, paused bool, word string) error {
 	members, res, err := documents.ChangeGroup(rq, word, func(_ storage.Reader, members documents.Members) error {
-		// Who lifts a pause may not know of the difference, so that takes a resume of its own.
+		// A user who lifts a pause may not know that the clusters run something other than the documents say. So
+		// overriding that difference takes a separate resume, when no member is paused.
 		if !paused && !slices.ContainsFunc(members, isPaused) && slices.ContainsFunc(members, (*model.Deployment).ClustersDiffer) {
 			for _, d := range members {
 				d.ChangeRollout(func(r *model.Rollout) { r.Approved = d.Override() })
@@ -171,7 +175,7 @@ func pause(rq web.Request, paused bool, word string) error {
 		return err
 	}
 	if res.Outcome == storage.Unchanged {
-		word = web.OutcomeWord(res.Outcome)
+		word = web.OutcomeText(res.Outcome)
 	}
 	message := "Rollout " + word
 	if d := members[0]; !paused && res.Outcome == storage.Unchanged && d.AwaitsApproval() {
@@ -186,8 +190,8 @@ func pauseAll(members documents.Members, paused bool) {
 	}
 }
 
-// setPaused removes an empty rollout section, so that pausing and resuming restores the original
-// document.
+// setPaused pauses or resumes a deployment's rollout. It removes the rollout section if that becomes empty, so that
+// pausing and resuming restores the original document.
 func setPaused(d *model.Deployment, paused bool) {
 	d.ChangeRollout(func(r *model.Rollout) { r.Paused = paused })
 }
@@ -213,7 +217,7 @@ func answerChange(rq web.Request, members documents.Members, word, message strin
 		if err != nil {
 			return fmt.Errorf("encode the members of group %s: %w", name, err)
 		}
-		body = web.AppendText(append(body, `,"group":`...), name, false)
+		body = web.AppendJSONString(append(body, `,"group":`...), name, false)
 		body = append(append(body, `,"members":`...), keys...)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '}', '\n'))

@@ -53,7 +53,7 @@ func answerDataPlane(rq web.Request, cluster string) error {
 	if rq.Node.Records == nil {
 		return noCRM()
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(rq.Node.Records.Topology(ctx, cluster))
 }
@@ -144,7 +144,7 @@ func (t *topology) classNode(d model.Deployment, state string) *model.TopologyNo
 	return node
 }
 
-// environmentNames returns where a deployment runs, or else where it should run.
+// environmentNames returns a deployment's targets or, if it has none, the environments that the planner has selected.
 func environmentNames(d model.Deployment) []string {
 	if len(d.TargetEnvs) > 0 || d.Status == nil {
 		return d.TargetEnvs

@@ -16,21 +16,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// These bound the work for the tree of a package.
+// These limits bound the work of building a package's resource tree.
 const (
-	// mostRollouts is the number of its rollouts. Each needs a plan.
-	mostRollouts = 5
-	// mostTreeUnits is the number of units after which no further deployment is read.
-	mostTreeUnits = 5000
+	// maxTreeRollouts limits the rollouts that a tree shows, because each of them needs a plan.
+	maxTreeRollouts = 5
+	// maxTreeUnits is the number of units after which no further deployment is read.
+	maxTreeUnits = 5000
 )
 
-// branch is a deployment in a tree. subject is set if its rollout is to be shown.
+// branch is a deployment in a resource tree. subject is the input for planning it, and is set only if the tree shows
+// its rollout.
 type branch struct {
 	tree.Deployment
 	subject *plans.Subject
 }
 
-// DeploymentTree returns the tree of one deployment.
+// DeploymentTree returns the resource tree of one deployment: its clusters, their units, and the units' parts.
 func DeploymentTree(rq web.Request, key string) error {
 	replicas, _, err := rq.QueryBool("replicas")
 	if err != nil {
@@ -47,19 +48,20 @@ func DeploymentTree(rq web.Request, key string) error {
 	return rq.AnswerLarge(root)
 }
 
-// These bound the questions to Kubernetes for one tree.
+// These limit how many clusters are asked for their pods for one tree, and for how long.
 const (
-	mostCountedClusters = 10
-	countingTime        = 2 * time.Second
+	maxCountedClusters = 10
+	podCountTimeout    = 2 * time.Second
 )
 
-// countPods adds the replicas to the functions in a deployment's worst clusters. A function stays
-// without them if its cluster does not answer in time: the tree is needed most when a cluster is ill.
+// countPods adds the replica counts to the functions in a deployment's least healthy clusters, which come first in the
+// tree. If a cluster does not answer in time, its functions get no counts, because the tree is needed most when a
+// cluster is unhealthy.
 func countPods(rq web.Request, root model.ResourceNode, units []model.UnitStatus) {
-	ctx := rq.Deadline(countingTime)
+	ctx := rq.TimeoutContext(podCountTimeout)
 	defer ctx.Release()
 	var asking sync.WaitGroup
-	for _, cluster := range root.Children[:min(len(root.Children), mostCountedClusters)] {
+	for _, cluster := range root.Children[:min(len(root.Children), maxCountedClusters)] {
 		for _, node := range cluster.Children {
 			unit := units[slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster.Name && u.ID == node.Name })]
 			asking.Go(func() {
@@ -75,7 +77,8 @@ func countPods(rq web.Request, root model.ResourceNode, units []model.UnitStatus
 	asking.Wait()
 }
 
-// PackageTree returns the tree of a package, with its worst deployments.
+// PackageTree returns the resource tree of a package. If there are too many deployments, the tree has the least healthy
+// ones.
 func PackageTree(rq web.Request, name string) error {
 	var pkg model.Package
 	var all []model.DeploymentSummary
@@ -91,7 +94,7 @@ func PackageTree(rq web.Request, name string) error {
 			return nil, fmt.Errorf("read package %q: %w", name, err)
 		}
 		all, err = summariesOf(rq.Node, r, name)
-		return tree.Choose(all), err
+		return tree.SelectDeployments(all), err
 	})
 	if err != nil {
 		return err
@@ -117,7 +120,7 @@ func viewTree(rq web.Request, choose func(storage.Reader) ([]string, error)) ([]
 	if err != nil {
 		return nil, err
 	}
-	if err := rq.AwaitInventory(info.Index); err != nil {
+	if err := rq.WaitForClusterView(info.Index); err != nil {
 		return nil, err
 	}
 	deployments := make([]tree.Deployment, len(branches))
@@ -132,14 +135,15 @@ func viewTree(rq web.Request, choose func(storage.Reader) ([]string, error)) ([]
 	return deployments, nil
 }
 
-// firstMember returns the position of the branch that has the rollout of a deployment's group, or -1. The branches
-// belong to one package.
+// firstMember returns the index of the branch that already shows the rollout of d's group, or -1. The branches belong
+// to one package.
 func firstMember(branches []branch, d *model.Deployment) int {
 	return slices.IndexFunc(branches, func(b branch) bool { return d.Group() != "" && b.subject != nil && b.Document.Group() == d.Group() })
 }
 
-// rolloutOf plans a deployment without asking its cluster about volumes: the tree must not be slow
-// when a cluster is. It returns nil if there is no plan; the deployment's state says why.
+// rolloutOf returns a deployment's rollout as a tree shows it. It plans the deployment without asking the cluster about
+// volumes, so that a slow cluster does not slow the tree down. It returns nil if there is no plan; the deployment's
+// state says why.
 func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
 	subject := *b.subject
 	in := plans.Input(node, subject)
@@ -150,8 +154,8 @@ func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
 	if err != nil {
 		return nil
 	}
-	subject.Have = plan.Adopt(made, subject.Have)
-	made = plans.Keep(made, subject, in.Clusters)
+	subject.RecordedUnits = plan.AdoptLegacyUnits(made, subject.RecordedUnits)
+	made = plans.MergeWithUnits(made, subject, in.Clusters)
 	return tree.RolloutOf(plans.ReadRollout(node, subject, in, &made), time.Now())
 }
 
@@ -159,7 +163,7 @@ func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
 func summariesOf(node *web.Node, r storage.Reader, pkg string) (all []model.DeploymentSummary, err error) {
 	err = storage.ListDeployments(r, storage.DeploymentQuery{Package: pkg}, "", func(_ string, doc []byte) (bool, error) {
 		var summary model.DeploymentSummary
-		text, err := node.Summaries.Of(doc)
+		text, err := node.Summaries.SummaryOf(doc)
 		if err == nil {
 			err = json.Unmarshal(text, &summary)
 		}
@@ -172,7 +176,7 @@ func summariesOf(node *web.Node, r storage.Reader, pkg string) (all []model.Depl
 func readBranches(r storage.Reader, keys []string) ([]branch, error) {
 	branches, rollouts, units := make([]branch, len(keys)), 0, 0
 	for i, key := range keys {
-		if units >= mostTreeUnits {
+		if units >= maxTreeUnits {
 			return branches[:i], nil
 		}
 		d, err := readTreeDeployment(r, key)
@@ -180,7 +184,7 @@ func readBranches(r storage.Reader, keys []string) ([]branch, error) {
 			return nil, err
 		}
 		branches[i].Deployment, units = d, units+len(d.Units)
-		if tree.RollsOut(&d.Document) && rollouts < mostRollouts && firstMember(branches[:i], &d.Document) < 0 {
+		if tree.IsRollingOut(&d.Document) && rollouts < maxTreeRollouts && firstMember(branches[:i], &d.Document) < 0 {
 			subject, err := plans.ReadSubject(r, key)
 			if err != nil {
 				return nil, err

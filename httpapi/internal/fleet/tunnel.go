@@ -14,8 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// OpenTunnel takes over the connection of an agent, or that of another node over etcd. The route is public to
-// the middleware, because a site's token is no access token. It is checked here, in every auth.mode.
+// OpenTunnel upgrades the connection of an agent to a WebSocket tunnel. With etcd storage, other nodes also connect
+// here to relay their calls. The middleware treats the route as public, because a site's token is not an access token.
+// OpenTunnel checks that token itself, in every auth.mode.
 func OpenTunnel(rq web.Request) error {
 	header, hub := &rq.Ctx.Request.Header, rq.Node.Sites
 	key, protocol := string(header.Peek(fasthttp.HeaderSecWebSocketKey)), string(header.Peek(fasthttp.HeaderSecWebSocketProtocol))
@@ -30,18 +31,18 @@ func OpenTunnel(rq web.Request) error {
 		return model.Errorf(model.CodeUnavailable, "this node is shutting down")
 	}
 	var hello tunnel.Hello
-	token, _ := rq.ShownToken()
+	token, _ := rq.PresentedToken()
 	if _, err := identity.IDOf(string(token)); err != nil || json.Unmarshal(header.Peek(tunnel.HelloHeader), &hello) != nil {
 		return model.Errorf(model.CodeUnauthenticated, "this needs the token of an agent, which oprc-pm clusters join issues")
 	}
-	rq.IsAbout(web.Printable([]byte(hello.Cluster)))
-	if err := rq.Node.Started(); err != nil {
+	rq.SetAuditName(web.Printable([]byte(hello.Cluster)))
+	if err := rq.Node.CheckStarted(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
+	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.LiveConfig.Load().RequestTimeout)
 	defer cancel()
 	if protocol == tunnel.ReportProtocol {
-		if err := hub.Hear(ctx, hello, identity.HashOf(token).String()); err != nil {
+		if err := hub.HandleReport(ctx, hello, identity.HashOf(token).String()); err != nil {
 			return err
 		}
 		return takeOver(rq, func(conn net.Conn) { _, _ = tunnel.Accept(conn, protocol, key) }) // the caller tries again
@@ -50,19 +51,21 @@ func OpenTunnel(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	return takeOver(rq, func(conn net.Conn) { hub.Hold(admitted, conn, key) })
+	return takeOver(rq, func(conn net.Conn) { hub.ServeTunnel(admitted, conn, key) })
 }
 
-// takeOver lets serve answer the request. The connection then no longer counts toward the server's limits.
+// takeOver hijacks the connection and passes it to serve, which must write the response. The connection then no longer
+// counts toward the server's limits.
 func takeOver(rq web.Request, serve func(net.Conn)) error {
 	conn := rq.Ctx.Conn() // fasthttp's wrapper has buffered nothing: the client awaits the answer
 	if c := conns.Of(conn); c != nil {
-		c.Crowding = conns.Uncrowded
+		c.ExceededLimit = conns.WithinLimits
 	}
 	rq.Ctx.SetStatusCode(fasthttp.StatusSwitchingProtocols)
 	rq.Ctx.HijackSetNoResponse(true)
 	rq.Ctx.Hijack(func(net.Conn) {
-		// fasthttp holds the request and its buffers until this function returns. The hub ends the connection when it stops.
+		// Serve in a new goroutine, because fasthttp holds the request and its buffers until this function returns. The
+		// hub of the tunnels closes the connection when it stops.
 		go func() {
 			defer conn.Close()
 			serve(conn)

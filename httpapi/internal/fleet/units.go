@@ -28,7 +28,7 @@ func ListUnits(rq web.Request, key string) error {
 			if len(body) > 1 {
 				body = append(body, ",\n"...)
 			}
-			body = appendJudged(body, record)
+			body = appendWithVerdict(body, record)
 			return true, nil
 		})
 		body = append(body, ']')
@@ -43,8 +43,9 @@ func ListUnits(rq web.Request, key string) error {
 	return rq.AnswerJSON(fasthttp.StatusOK, body)
 }
 
-// appendJudged appends a stored record with its verdict. It keeps the members that only a later release knows.
-func appendJudged(body, record []byte) []byte {
+// appendWithVerdict appends a stored unit record, with the added JSON field "verdict" from UnitStatus.Verdict. It
+// copies the stored bytes, so fields that only a later release knows are kept.
+func appendWithVerdict(body, record []byte) []byte {
 	unit, err := model.ParseUnit(record)
 	end := bytes.LastIndexByte(record, '}')
 	if err != nil || end < 0 {
@@ -64,7 +65,7 @@ func ListClusterUnits(rq web.Request, name string) error {
 		err := storage.UnitsOnCluster(r, name, func(deployment, unit string) (bool, error) {
 			record, err := r.Get(storage.UnitKey(deployment, name, unit))
 			if err == nil && record != nil {
-				docs = append(docs, appendJudged(nil, record))
+				docs = append(docs, appendWithVerdict(nil, record))
 			}
 			return true, err
 		})
@@ -84,9 +85,9 @@ func ListClusterUnits(rq web.Request, name string) error {
 	return answerDocuments(rq, docs)
 }
 
-// Mappings returns the deployment's id in each CRM. An unknown deployment has empty maps, as
-// existing clients expect.
-func Mappings(rq web.Request, key string) error {
+// GetClusterMappings returns, for each cluster, the id that the deployment has in that cluster's CRM. An unknown
+// deployment has empty maps, as existing clients expect.
+func GetClusterMappings(rq web.Request, key string) error {
 	var units []model.UnitStatus
 	err := rq.Read(func(r storage.Reader) (err error) {
 		units, err = storage.DecodeUnits(r, key)
@@ -96,15 +97,15 @@ func Mappings(rq web.Request, key string) error {
 		return err
 	}
 	mapped := mappedUnits(units)
-	body := append([]byte(`{"deployment_key":`), web.AppendText(nil, key, false)...)
+	body := append([]byte(`{"deployment_key":`), web.AppendJSONString(nil, key, false)...)
 	for _, name := range []string{"cluster_ids", "env_ids"} {
 		body = append(body, `,"`+name+`":{`...)
 		for i, unit := range mapped {
 			if i > 0 {
 				body = append(body, ',')
 			}
-			body = append(web.AppendText(body, unit.Cluster, false), ':')
-			body = web.AppendText(body, unit.CRMID, false)
+			body = append(web.AppendJSONString(body, unit.Cluster, false), ':')
+			body = web.AppendJSONString(body, unit.CRMID, false)
 		}
 		body = append(body, '}')
 	}

@@ -12,9 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// LiftWindows lets the present rollout of a deployment, or of its group, change clusters outside their windows. The
-// permission is stored in the revision, because a developer may write the deployment's document.
-func LiftWindows(rq web.Request, key string) error {
+// IgnoreWindows lets the current rollout of a deployment, or of its group, change clusters outside their windows. The
+// permission is stored in the revision and not in the deployment's document, because a developer may write that
+// document without having this right.
+func IgnoreWindows(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
@@ -28,10 +29,10 @@ func LiftWindows(rq web.Request, key string) error {
 	}
 	d := &subject.Deployment
 	members, records := documents.Members{d}, []storage.RecordUnitStatus{liftOf(rq, d, revision)}
-	for _, other := range subject.Others {
+	for _, other := range subject.OtherMembers {
 		members = append(members, &other.Deployment)
-		if other.Before != nil { // a member that was withdrawn before its first revision has no part
-			records = append(records, liftOf(rq, &other.Deployment, *other.Before))
+		if other.NewestRevision != nil { // a member that was withdrawn before its first revision has no part
+			records = append(records, liftOf(rq, &other.Deployment, *other.NewestRevision))
 		}
 	}
 	if s := d.RolloutStatus; revision.LiftsWindows || s.Phase == model.RolloutComplete && s.Behind == nil {
@@ -49,7 +50,7 @@ func LiftWindows(rq web.Request, key string) error {
 	return answerChange(rq, members, "lifted", fmt.Sprintf("Revision %d ignores windows", d.Revision), res, d.Revision)
 }
 
-// liftOf returns the command that lifts the windows for a deployment's revision.
+// liftOf returns the command that lets a deployment's revision change clusters outside their windows.
 func liftOf(rq web.Request, d *model.Deployment, revision model.Revision) storage.RecordUnitStatus {
 	revision.LiftsWindows = true
 	text := fmt.Sprintf("revision %d changes clusters outside their windows, until its rollout ends", d.Revision)
@@ -58,8 +59,8 @@ func liftOf(rq web.Request, d *model.Deployment, revision model.Revision) storag
 	}}}
 }
 
-// presentRevision returns the revision that the stored documents ask for. If a fix was stored just now, the
-// request must not hurry the revision before it.
+// presentRevision returns the revision that the stored documents ask for. It fails if the leader has not begun that
+// rollout yet, so that a request just after a fix does not speed up the faulty revision before it.
 func presentRevision(node *web.Node, subject plans.Subject) (model.Revision, error) {
 	d, in := &subject.Deployment, plans.Input(node, subject)
 	if persistent := d.Persistent(); persistent.Reason == model.ReasonNoVolume {
@@ -73,7 +74,7 @@ func presentRevision(node *web.Node, subject plans.Subject) (model.Revision, err
 	case err != nil:
 		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 	default:
-		kept = new(plans.Keep(made, subject, in.Clusters))
+		kept = new(plans.MergeWithUnits(made, subject, in.Clusters))
 	}
 	found := plans.ReadRollout(node, subject, in, kept)
 	if found.Policy.Unplanned {

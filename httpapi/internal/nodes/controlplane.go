@@ -23,7 +23,7 @@ func adminOf(rq web.Request) (web.ClusterAdmin, error) {
 
 // ControlPlaneHealth returns the leader's view of the servers. A caller who may list tokens also learns which expire soon.
 func ControlPlaneHealth(rq web.Request) error {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	state, err := stateOfNodes(ctx, rq)
 	if rq.Node.Snapshots != nil {
@@ -35,7 +35,7 @@ func ControlPlaneHealth(rq web.Request) error {
 	if err != nil || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
 		return rq.AnswerResult(state, err)
 	}
-	expiring, err := identity.Expiring(ctx, rq.Node.Store, time.Now())
+	expiring, err := identity.ExpiringTokens(ctx, rq.Node.Store, time.Now())
 	state.Warnings = slices.Clone(state.Warnings)
 	for _, token := range expiring {
 		state.Warnings = append(state.Warnings, identity.ExpiryWarning(token))
@@ -43,7 +43,8 @@ func ControlPlaneHealth(rq web.Request) error {
 	return rq.AnswerResult(state, err)
 }
 
-// stateOfNodes asks Raft. Over etcd no node votes, and any one of them can do all the work.
+// stateOfNodes returns the health of the control plane's nodes. With Raft storage it asks Raft. With etcd storage no
+// node is a voter, and a single healthy node is enough to do all the work.
 func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, error) {
 	if _, isExternal := rq.Node.Store.(detailed); !isExternal {
 		admin, err := adminOf(rq)
@@ -52,8 +53,8 @@ func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, er
 		}
 		return admin.Health(ctx)
 	}
-	// The list of members is in the node's memory, so only a read shows that etcd answers.
-	if _, err := rq.Look(storage.ReadOptions{}, func(storage.Reader) error { return nil }); err != nil {
+	// The list of members comes from this node's memory, so read the store to verify that etcd answers.
+	if _, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(storage.Reader) error { return nil }); err != nil {
 		return storage.ClusterState{}, err
 	}
 	members, err := rq.Node.Members(ctx)
@@ -80,7 +81,7 @@ func Compact(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	ctx := rq.Deadline(compactTimeout)
+	ctx := rq.TimeoutContext(compactTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(admin.Compact(ctx))
 }
@@ -139,7 +140,7 @@ func TransferLeader(rq web.Request) error {
 		var body struct {
 			To string `json:"to"`
 		}
-		err := rq.SmallBody(&body)
+		err := rq.DecodeOptionalBody(&body)
 		if err != nil {
 			return serverOutcome{}, err
 		}
@@ -162,14 +163,14 @@ func Join(rq web.Request) error {
 		var body struct {
 			Addrs []string `json:"addrs"`
 		}
-		if err := rq.SmallBody(&body); err != nil {
+		if err := rq.DecodeOptionalBody(&body); err != nil {
 			return serverOutcome{}, err
 		}
 		if len(body.Addrs) == 0 || len(body.Addrs) > maxJoinAddrs {
 			return serverOutcome{}, web.InvalidField("addrs", "addrs must name 1 to %d gossip addresses, HOST or HOST:PORT", maxJoinAddrs)
 		}
 		for _, addr := range body.Addrs {
-			if !web.ValidToken([]byte(addr), web.MaxNameBytes) || bytes.ContainsAny([]byte(addr), "/@") {
+			if !web.IsVisibleASCII([]byte(addr), web.MaxNameBytes) || bytes.ContainsAny([]byte(addr), "/@") {
 				return serverOutcome{}, web.InvalidField("addrs", "%q is not HOST or HOST:PORT", web.Printable([]byte(addr)))
 			}
 		}
@@ -183,7 +184,7 @@ func administer[T any](rq web.Request, do func(ctx context.Context, admin web.Cl
 	if err != nil {
 		return err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return rq.AnswerResult(do(ctx, admin))
 }

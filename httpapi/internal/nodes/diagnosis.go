@@ -8,28 +8,28 @@ import (
 )
 
 const (
-	// borrowed is the default duration of a temporary log level, and longestBorrowed is the
+	// defaultLogLevelDuration is how long a temporary log level lasts by default, and maxLogLevelDuration is the
 	// maximum.
-	borrowed        = 10 * time.Minute
-	longestBorrowed = 24 * time.Hour
-	// profiled is the default sampling time for a profile or a report.
-	profiled = 5 * time.Second
+	defaultLogLevelDuration = 10 * time.Minute
+	maxLogLevelDuration     = 24 * time.Hour
+	// defaultProfileDuration is the default sampling time for a profile or a report.
+	defaultProfileDuration = 5 * time.Second
 
 	contentTar     = "application/x-tar"
 	contentProfile = "application/octet-stream"
 )
 
-// LogLevel changes a node's log level temporarily.
-func LogLevel(rq web.Request) error {
+// SetLogLevel changes a node's log level temporarily.
+func SetLogLevel(rq web.Request) error {
 	body := struct {
 		Level string `json:"level"`
 		For   string `json:"for"`
 		Node  string `json:"node"`
-	}{For: borrowed.String()}
-	if err := rq.SmallBody(&body); err != nil {
+	}{For: defaultLogLevelDuration.String()}
+	if err := rq.DecodeOptionalBody(&body); err != nil {
 		return err
 	}
-	question := diagnosis.Question{About: diagnosis.AboutLogLevel}
+	question := diagnosis.Question{Topic: diagnosis.AboutLogLevel}
 	switch body.Level {
 	case "debug", "info", "warn", "error":
 		question.Level = body.Level
@@ -38,8 +38,8 @@ func LogLevel(rq web.Request) error {
 		return web.InvalidField("level", "level must be debug, info, warn or error, or default for the configured level, not %q", web.Printable([]byte(body.Level)))
 	}
 	var err error
-	if question.For, err = time.ParseDuration(body.For); err != nil || question.For <= 0 || question.For > longestBorrowed {
-		return web.InvalidField("for", "for must be a time such as 10m, at most %v, not %q", longestBorrowed, web.Printable([]byte(body.For)))
+	if question.Duration, err = time.ParseDuration(body.For); err != nil || question.Duration <= 0 || question.Duration > maxLogLevelDuration {
+		return web.InvalidField("for", "for must be a time such as 10m, at most %v, not %q", maxLogLevelDuration, web.Printable([]byte(body.For)))
 	}
 	answer, err := rq.Inspect(body.Node, question)
 	if err != nil {
@@ -48,8 +48,8 @@ func LogLevel(rq web.Request) error {
 	return rq.AnswerJSON(200, answer)
 }
 
-// looked reads which node to inspect, and for how long.
-func looked(rq web.Request) (node string, span time.Duration, err error) {
+// profileQuery reads the query parameters that say which node to profile, and for how long.
+func profileQuery(rq web.Request) (node string, span time.Duration, err error) {
 	if err := rq.RefuseEmpty("node"); err != nil {
 		return "", 0, err
 	}
@@ -58,33 +58,33 @@ func looked(rq web.Request) (node string, span time.Duration, err error) {
 	}
 	seconds, given, err := rq.QueryCount("seconds")
 	if err != nil || !given {
-		return node, profiled, err
+		return node, defaultProfileDuration, err
 	}
-	if span = time.Duration(seconds) * time.Second; span > diagnosis.MostProfiled {
-		return "", 0, web.InvalidField("seconds", "query parameter seconds must be at most %d", int(diagnosis.MostProfiled.Seconds()))
+	if span = time.Duration(seconds) * time.Second; span > diagnosis.MaxProfileDuration {
+		return "", 0, web.InvalidField("seconds", "query parameter seconds must be at most %d", int(diagnosis.MaxProfileDuration.Seconds()))
 	}
 	return node, span, nil
 }
 
-// Profile returns a profile of a node.
+// Profile responds with a Go runtime profile of a node.
 func Profile(rq web.Request, kind string) error {
-	node, span, err := looked(rq)
+	node, span, err := profileQuery(rq)
 	if err != nil {
 		return err
 	}
 	if err := diagnosis.CheckProfile(kind, span); err != nil {
 		return web.InvalidField("kind", "%v", err)
 	}
-	return answerFile(rq, contentProfile, node, diagnosis.Question{About: diagnosis.AboutProfile, Profile: kind, For: span})
+	return answerFile(rq, contentProfile, node, diagnosis.Question{Topic: diagnosis.AboutProfile, Profile: kind, Duration: span})
 }
 
 // Report returns a node's full diagnostic report.
 func Report(rq web.Request) error {
-	node, span, err := looked(rq)
+	node, span, err := profileQuery(rq)
 	if err != nil {
 		return err
 	}
-	return answerFile(rq, contentTar, node, diagnosis.Question{About: diagnosis.AboutReport, For: span})
+	return answerFile(rq, contentTar, node, diagnosis.Question{Topic: diagnosis.AboutReport, Duration: span})
 }
 
 func answerFile(rq web.Request, kind, node string, question diagnosis.Question) error {

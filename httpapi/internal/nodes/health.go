@@ -15,7 +15,7 @@ import (
 
 const serviceName = "oprc-pm"
 
-// healthAnswer is the health object that existing clients and charts know.
+// healthAnswer is the health response in the format that existing clients and Helm charts expect.
 type healthAnswer struct {
 	Status    string        `json:"status"`
 	Service   string        `json:"service"`

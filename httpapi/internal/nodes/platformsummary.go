@@ -19,7 +19,7 @@ type platformSummary struct {
 }
 
 // Summary returns an operator's overview of the whole platform.
-func (room *Room) Summary(rq web.Request) error {
+func (room *Handlers) Summary(rq web.Request) error {
 	var answer platformSummary
 	err := rq.Read(func(r storage.Reader) error {
 		answer.Failover = model.FailoverSummary{}
@@ -33,7 +33,7 @@ func (room *Room) Summary(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if answer.Backup, err = room.backups.look(rq.Node); err != nil {
+	if answer.Backup, err = room.backups.get(rq.Node); err != nil {
 		return err
 	}
 	return rq.AnswerValue(answer)
@@ -55,32 +55,32 @@ func newestEvent(r storage.Reader, q storage.EventQuery, reasons ...string) (fou
 }
 
 const (
-	// backupsKept is how long the state of the backups is cached. They are remote, and many clients
+	// backupSummaryTTL is how long the state of the backups is cached. They are remote, and many clients
 	// may ask.
-	backupsKept = 30 * time.Second
-	// backupsPatience is the timeout for listing their destinations.
-	backupsPatience = 2 * time.Second
+	backupSummaryTTL = 30 * time.Second
+	// backupListTimeout is the timeout for listing the backups at their destinations.
+	backupListTimeout = 2 * time.Second
 )
 
-// backupsSeen caches the state of the backups.
-type backupsSeen struct {
+// backupSummaryCache caches the state of the backups.
+type backupSummaryCache struct {
 	mu   sync.Mutex
 	at   time.Time
 	last model.BackupSummary
 }
 
-// look returns the state of the backups. Concurrent callers wait for the running check and share
+// get returns the state of the backups. Concurrent callers wait for the running check and share
 // its result.
-func (b *backupsSeen) look(node *web.Node) (model.BackupSummary, error) {
+func (b *backupSummaryCache) get(node *web.Node) (model.BackupSummary, error) {
 	if node.Snapshots == nil {
 		return model.BackupSummary{Destinations: []string{}}, nil
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.at.IsZero() || time.Since(b.at) >= backupsKept {
-		ctx, cancel := context.WithTimeout(node.Base, backupsPatience)
+	if b.at.IsZero() || time.Since(b.at) >= backupSummaryTTL {
+		ctx, cancel := context.WithTimeout(node.Base, backupListTimeout)
 		defer cancel()
-		now, err := lookAtBackups(ctx, node)
+		now, err := readBackupSummary(ctx, node)
 		if err != nil {
 			return now, err
 		}
@@ -93,7 +93,7 @@ func (b *backupsSeen) look(node *web.Node) (model.BackupSummary, error) {
 }
 
 // forget invalidates the cache.
-func (b *backupsSeen) forget() {
+func (b *backupSummaryCache) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.at = time.Time{}
@@ -121,7 +121,7 @@ func summarizeBackups(b *model.BackupSummary, list []model.StoredBackup, interva
 	}
 }
 
-func lookAtBackups(ctx context.Context, node *web.Node) (model.BackupSummary, error) {
+func readBackupSummary(ctx context.Context, node *web.Node) (model.BackupSummary, error) {
 	interval := node.Snapshots.Interval()
 	seen := model.BackupSummary{
 		Scheduled: interval > 0, Destinations: append([]string{}, node.Snapshots.Destinations()...), ClusterID: node.Store.Status().ClusterID,

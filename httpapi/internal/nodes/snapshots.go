@@ -21,7 +21,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// The path and the limits of backups.
+// The path, the timeouts, the content type and the headers for backups of the control plane's state.
 const (
 	SnapshotPath = "/api/v1/cluster/snapshot"
 	// restoreTimeout is the timeout for a restore, and SnapshotTimeout for the transfer of a
@@ -41,9 +41,8 @@ func snapshotsOf(rq web.Request) (web.Snapshots, error) {
 	return rq.Node.Snapshots, nil
 }
 
-// stillAllowed checks the caller's rights in a view, as fresh as opts asks. Backups are read and
-// restored outside the request views that normally check rights, and this node may not have seen a
-// revocation yet.
+// stillAllowed checks the caller's rights again, in a view with the consistency that opts asks for. Backups are read
+// and restored outside the views that normally check rights, and this node may not have seen a revocation yet.
 func stillAllowed(rq web.Request, opts storage.ReadOptions) error {
 	if web.AuthMode(rq) != config.AuthEnforce {
 		return nil
@@ -73,7 +72,7 @@ func SaveSnapshot(rq web.Request) error {
 	ctx, cancel := context.WithTimeout(rq.Node.Base, SnapshotTimeout)
 	r, w := io.Pipe()
 	stream := &snapshotStream{
-		PipeReader: r, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, cancel: cancel, done: make(chan struct{}),
+		PipeReader: r, conn: rq.Ctx.Conn(), writeTimeout: rq.Node.Config.WriteTimeout, cancel: cancel, done: make(chan struct{}),
 	}
 	begun := make(chan backup.Header, 1)
 	failed := make(chan error, 1)
@@ -107,16 +106,16 @@ func SaveSnapshot(rq web.Request) error {
 // snapshotStream is a response body in which each piece has its own write deadline.
 type snapshotStream struct {
 	*io.PipeReader
-	conn     net.Conn
-	patience time.Duration
-	cancel   context.CancelFunc
-	done     chan struct{}
+	conn         net.Conn
+	writeTimeout time.Duration
+	cancel       context.CancelFunc
+	done         chan struct{}
 }
 
 // Read implements io.Reader.
 func (s *snapshotStream) Read(p []byte) (int, error) {
 	n, err := s.PipeReader.Read(p)
-	if derr := s.conn.SetWriteDeadline(time.Now().Add(s.patience)); derr != nil {
+	if derr := s.conn.SetWriteDeadline(time.Now().Add(s.writeTimeout)); derr != nil {
 		return n, derr
 	}
 	return n, err
@@ -132,16 +131,16 @@ func (s *snapshotStream) Close() error {
 
 // restoreAnswer describes what was restored.
 type restoreAnswer struct {
-	Status      string            `json:"status"`
-	Index       uint64            `json:"index"`
-	FromCluster string            `json:"from_cluster"`
-	FromIndex   uint64            `json:"from_index"`
-	Content     string            `json:"content_digest"`
-	Documents   map[string]uint64 `json:"documents"`
+	Status        string            `json:"status"`
+	Index         uint64            `json:"index"`
+	FromCluster   string            `json:"from_cluster"`
+	FromIndex     uint64            `json:"from_index"`
+	ContentDigest string            `json:"content_digest"`
+	Documents     map[string]uint64 `json:"documents"`
 }
 
 // RestoreSnapshot replaces the control plane's state with the backup in the body.
-func (room *Room) RestoreSnapshot(rq web.Request) error {
+func (room *Handlers) RestoreSnapshot(rq web.Request) error {
 	snapshots, err := snapshotsOf(rq)
 	if err != nil {
 		return err
@@ -173,7 +172,7 @@ func (room *Room) RestoreSnapshot(rq web.Request) error {
 	rq.SetIndex(result.Index)
 	recordRestore(rq, h)
 	return rq.AnswerValue(restoreAnswer{
-		Status: "restored", Index: result.Index, FromCluster: h.ClusterID, FromIndex: h.Index, Content: h.ContentDigest, Documents: h.Documents,
+		Status: "restored", Index: result.Index, FromCluster: h.ClusterID, FromIndex: h.Index, ContentDigest: h.ContentDigest, Documents: h.Documents,
 	})
 }
 
@@ -194,10 +193,11 @@ func recordRestore(rq web.Request, h backup.Header) {
 	}
 }
 
-// suspendedPublications returns all of them as DEPLOYMENT/NAME, just after a restore.
+// suspendedPublications returns all publications, as DEPLOYMENT/NAME. It is called just after a restore, which suspends
+// all of them.
 func suspendedPublications(rq web.Request) (names []string) {
-	// After an error, the lists of publications still say it.
-	_, _ = rq.Look(storage.ReadOptions{}, func(r storage.Reader) error {
+	// An error only loses the warning. The list of each deployment's publications still shows that they are suspended.
+	_, _ = rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) error {
 		names = nil
 		return storage.ScanPrefix(r, []byte(storage.PublicationsPrefix), func(key, value []byte) (bool, error) {
 			var record storage.Publications
@@ -220,11 +220,11 @@ func isAdmin(rq web.Request) bool {
 
 // ListSnapshots lists the scheduled backups.
 func ListSnapshots(rq web.Request) error {
-	return answerBackups(rq, rq.Node.Live.Load().RequestTimeout, web.Snapshots.List)
+	return answerBackups(rq, rq.Node.LiveConfig.Load().RequestTimeout, web.Snapshots.List)
 }
 
 // RunSnapshot creates a backup now, at the destinations of scheduled backups.
-func (room *Room) RunSnapshot(rq web.Request) error {
+func (room *Handlers) RunSnapshot(rq web.Request) error {
 	defer room.backups.forget()
 	return answerBackups(rq, restoreTimeout, web.Snapshots.Run)
 }

@@ -16,11 +16,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// trendsPatience is how long a node may take to send its figures.
-const trendsPatience = time.Second
+// trendsTimeout is how long another node may take to send its statistics.
+const trendsTimeout = time.Second
 
-// Trends returns the figures of the last hour, added up over all nodes that answer. It needs no
-// leader.
+// Trends returns the per-minute statistics of the last hour, added up over all nodes that answer. It needs no leader.
 func Trends(rq web.Request) error {
 	others, err := otherMembers(rq)
 	if err != nil {
@@ -30,7 +29,7 @@ func Trends(rq web.Request) error {
 	if len(others) > 0 && rq.Node.Admin == nil { // only the nodes of Raft can call each other
 		others, answer.Only = nil, rq.Node.NodeName
 	}
-	ctx := rq.Deadline(trendsPatience)
+	ctx := rq.TimeoutContext(trendsTimeout)
 	defer ctx.Release()
 	rings, failures := make([][]trend.Minute, len(others)), make([]error, len(others))
 	var asking sync.WaitGroup
@@ -52,7 +51,7 @@ func otherMembers(rq web.Request) (others []storage.Member, err error) {
 	if rq.Node.Members == nil || rq.Node.Inspect == nil {
 		return nil, nil
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	members, err := rq.Node.Members(ctx)
 	self := rq.Node.Store.Status().NodeID
@@ -68,7 +67,7 @@ func askTrends(ctx context.Context, node *web.Node, member storage.Member) (ring
 	if !member.Alive {
 		return nil, errors.New("the node does not answer") // don't wait for it a second time
 	}
-	data, err := node.Inspect(ctx, member.ID, diagnosis.Question{About: diagnosis.AboutTrends})
+	data, err := node.Inspect(ctx, member.ID, diagnosis.Question{Topic: diagnosis.AboutTrends})
 	if err != nil {
 		return nil, err
 	}
@@ -76,13 +75,14 @@ func askTrends(ctx context.Context, node *web.Node, member storage.Member) (ring
 	return ring, err
 }
 
-// CountAnswer adds a request to the latency of the last hour, if it is about documents. Backups,
-// profiles and requests that wait take long on purpose, and relayed ones take as long as others do.
-func CountAnswer(rq web.Request, r *web.ServedRoute, took time.Duration) {
+// RecordLatency adds a request's duration to the latency statistics of the last hour, if the request is about
+// documents. Backups, profiles and requests that wait are left out, because they are slow on purpose. So are proxied
+// requests, whose duration depends on other systems.
+func RecordLatency(rq web.Request, r *web.ServedRoute, took time.Duration) {
 	if r.Has(web.Relayed) || !web.IsEditable(r.Resource) && r.Resource != access.RuntimeStates {
 		return
 	}
 	if len(rq.Ctx.URI().QueryString()) == 0 || !rq.Ctx.QueryArgs().Has("wait") && !rq.Ctx.QueryArgs().Has("refresh") {
-		rq.Node.Trends.Answered(took)
+		rq.Node.Trends.ObserveRequest(took)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// askLeader sends a question to the leader and responds with its answer.
+// askLeader sends a diagnostic query to the leader, and responds with the leader's answer.
 func askLeader(rq web.Request, question diagnosis.Question) error {
 	leader := rq.Node.Store.Status()
 	if leader.LeaderID == "" {
@@ -21,10 +21,10 @@ func askLeader(rq web.Request, question diagnosis.Question) error {
 
 // ListWebhooks returns the status of the webhooks.
 func ListWebhooks(rq web.Request) error {
-	return askLeader(rq, diagnosis.Question{About: diagnosis.AboutWebhooks})
+	return askLeader(rq, diagnosis.Question{Topic: diagnosis.AboutWebhooks})
 }
 
 // TestWebhook sends an event to a webhook.
 func TestWebhook(rq web.Request, name string) error {
-	return askLeader(rq, diagnosis.Question{About: diagnosis.AboutWebhookTest, Webhook: name})
+	return askLeader(rq, diagnosis.Question{Topic: diagnosis.AboutWebhookTest, Webhook: name})
 }

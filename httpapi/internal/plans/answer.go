@@ -11,31 +11,33 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Answer is a plan as clients see it.
+// Answer is a deployment's plan as the API returns it: where the deployment would run, and how its units would change.
 type Answer struct {
 	model.Plan
 	// unaffected is reported only by Short.
 	unaffected bool
 }
 
-// DeploymentPlan is the short form of a Answer.
+// DeploymentPlan is the short form of an Answer, for lists of plans.
 type DeploymentPlan struct {
-	ID      string `json:"id"`
+	ID string `json:"id"`
+	// Would is what the write would do: "create", "update", "nothing", or "roll" if only the units change.
 	Would   string `json:"would"`
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Changes omits the changes that keep a unit as it is.
-	Changes   []model.PlanChange `json:"changes"`
-	Group     *model.GroupPlan   `json:"group,omitempty"`
-	Waves     []model.Wave       `json:"waves,omitempty"`
-	Held      []string           `json:"held,omitempty"`
-	Shortfall string             `json:"shortfall,omitempty"`
-	Waits     string             `json:"waits,omitempty"`
-	Ways      []string           `json:"ways,omitempty"`
+	Changes      []model.PlanChange `json:"changes"`
+	Group        *model.GroupPlan   `json:"group,omitempty"`
+	Waves        []model.Wave       `json:"waves,omitempty"`
+	HeldClusters []string           `json:"held,omitempty"`
+	// Shortfall explains why fewer clusters were chosen than needed. It is empty if there are enough.
+	Shortfall   string   `json:"shortfall,omitempty"`
+	WaitReason  string   `json:"waits,omitempty"`
+	WaitOptions []string `json:"ways,omitempty"`
 	// Images has the images and modules of the planned units, by the ids of the units.
 	Images map[string][]string `json:"images,omitempty"`
-	// Unaffected means that the write of the package gives the deployment no new content. Its changes are those of an
-	// earlier write.
+	// Unaffected means that the write of the package does not change what the deployment runs. Any entries in Changes
+	// are then left over from an earlier write.
 	Unaffected bool `json:"unaffected,omitempty"`
 }
 
@@ -45,7 +47,7 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 	drafted := s.draft(rq.Node, explain)
 	in := drafted.in
 	answer := Answer{Plan: model.Plan{ID: s.Deployment.Key, Would: s.Would}}
-	checked, err := planWithWarnings(rq, drafted, s.Have)
+	checked, err := planWithWarnings(rq, drafted, s.RecordedUnits)
 	made := checked.Plan
 	answer.Objects, answer.Warning = made.ObjectsText(), checked.warning
 	var unplannable *plan.Error
@@ -53,48 +55,48 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 	case errors.As(err, &unplannable):
 		answer.Reason, answer.Message, answer.NeedsAccess = unplannable.Reason, unplannable.Message, unplannable.NeedsAccess
 		if s.Deployment.Group() != "" {
-			answer.show(s.rollout(rq.Node, in, nil).look())
+			answer.show(s.rollout(rq.Node, in, nil).preview())
 		}
 	case err != nil:
 		return answer, fmt.Errorf("plan deployment %q: %w", s.Deployment.Key, err)
 	default:
-		s.Have = plan.Adopt(made, s.Have)
-		made = Keep(made, s, in.Clusters)
-		answer.Changes = plan.Compare(made, s.Have)
+		s.RecordedUnits = plan.AdoptLegacyUnits(made, s.RecordedUnits)
+		made = MergeWithUnits(made, s, in.Clusters)
+		answer.Changes = plan.Compare(made, s.RecordedUnits)
 		rolled := s.rollout(rq.Node, in, &made)
-		answer.show(rolled.look())
-		answer.unaffected = s.Would == WouldNothing && (s.Deployment.PinnedClass() != nil || s.Before != nil && s.Before.IsPlannedAs(made.Template, made.ClassSpec))
+		answer.show(rolled.preview())
+		answer.unaffected = s.Would == WouldNothing && (s.Deployment.PinnedClass() != nil || s.NewestRevision != nil && s.NewestRevision.IsPlannedAs(made.Template, made.ClassSpec))
 		answer.Undone = s.undone(&made, rolled)
-		if len(made.Stakes) > 0 {
-			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.Lose, checked.oldClaim)
+		if len(made.UnitsAtStake) > 0 {
+			answer.Waits, answer.Ways = made.ObjectLossText(), made.ObjectLossOptions(s.LoseObjectsHint, checked.oldClaim)
 		}
-		if made.NoAccess != "" {
-			answer.Waits = strings.TrimPrefix(answer.Waits+"; "+made.NoAccess, "; ")
+		if made.BlockedReason != "" {
+			answer.Waits = strings.TrimPrefix(answer.Waits+"; "+made.BlockedReason, "; ")
 		}
 	}
 	answer.Units, answer.PlacedOn, answer.Requirements = made.Units, made.Placed, made.Requirements
 	answer.Verdicts, answer.Shortfall, answer.UnknownEnvs = made.Verdicts, made.Shortfall, made.UnknownEnvs
-	answer.Stranded, answer.Stays, answer.Template = made.Stranded, made.Stays, made.Template
-	if err := judgeDrains(rq.Node, s, in.Clusters, &answer); err != nil {
+	answer.Stranded, answer.Stays, answer.Template = made.Stranded, made.StrandedReason, made.Template
+	if err := annotateDrains(rq.Node, s, in.Clusters, &answer); err != nil {
 		return answer, err
 	}
-	if answer.Would == WouldNothing && slices.ContainsFunc(answer.Changes, Changes) {
+	if answer.Would == WouldNothing && slices.ContainsFunc(answer.Changes, ChangesUnit) {
 		answer.Would = wouldRoll
 	}
 	return answer, nil
 }
 
-func (a *Answer) show(o outlook) { a.Group, a.Waves, a.Held = o.group, o.waves, o.held }
+func (a *Answer) show(o rolloutPreview) { a.Group, a.Waves, a.Held = o.group, o.waves, o.held }
 
 // Input returns the input from which the dispatcher would plan a deployment.
 func Input(node *web.Node, subject Subject) plan.Input {
 	in := node.PlanInput(subject.Deployment, subject.pkg)
-	in.Before, in.Have = subject.Before, subject.Have
+	in.LastRevision, in.RecordedUnits = subject.NewestRevision, subject.RecordedUnits
 	return in
 }
 
-// Keep merges a plan with the recorded units, as the dispatcher does.
-func Keep(made plan.Plan, subject Subject, clusters []plan.Cluster) plan.Plan {
+// MergeWithUnits merges a new plan with the deployment's recorded units, as the dispatcher does with plan.MatchRecorded.
+func MergeWithUnits(made plan.Plan, subject Subject, clusters []plan.Cluster) plan.Plan {
 	manners := func(cluster string) plan.Capabilities {
 		at, known := slices.BinarySearchFunc(clusters, cluster, func(c plan.Cluster, name string) int { return strings.Compare(c.Name, name) })
 		if !known {
@@ -102,27 +104,27 @@ func Keep(made plan.Plan, subject Subject, clusters []plan.Cluster) plan.Plan {
 		}
 		return clusters[at].Capabilities
 	}
-	return plan.Keep(made, subject.Have, manners)
+	return plan.MatchRecorded(made, subject.RecordedUnits, manners)
 }
 
-// Changes reports whether a step of a plan changes a unit, now or later.
-func Changes(c model.PlanChange) bool { return c.Action != plan.ChangeKeep || c.Waits }
+// ChangesUnit reports whether a step of a plan changes a unit, now or later.
+func ChangesUnit(c model.PlanChange) bool { return c.Action != plan.ChangeKeep || c.Waits }
 
 // Short returns the part of the answer that a list of plans shows.
 func (a Answer) Short() DeploymentPlan {
 	return DeploymentPlan{
-		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways,
-		Group: a.Group, Waves: a.Waves, Held: a.Held, Unaffected: a.unaffected, Images: model.ImagesOfUnits(a.Units),
-		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c model.PlanChange) bool { return !Changes(c) }),
+		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, WaitReason: a.Waits, WaitOptions: a.Ways,
+		Group: a.Group, Waves: a.Waves, HeldClusters: a.Held, Unaffected: a.unaffected, Images: model.ImagesOfUnits(a.Units),
+		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c model.PlanChange) bool { return !ChangesUnit(c) }),
 	}
 }
 
-// Return describes a rollback.
-type Return struct {
-	// Revision is the revision that it restores. Restores is set if the document differs from that revision's, because it
-	// keeps the sites of today.
-	Revision uint64
-	Restores *model.Deployment
-	// Notice says why it does less than its user may expect.
+// Rollback describes a rollback of one deployment.
+type Rollback struct {
+	// Revision is the revision that the rollback restores. RestoredDocument is set if the restored document differs
+	// from that revision's, because it keeps the current selection of sites.
+	Revision         uint64
+	RestoredDocument *model.Deployment
+	// Notice says why the rollback does less than the user may expect.
 	Notice string
 }

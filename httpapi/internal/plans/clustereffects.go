@@ -14,16 +14,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// everywhereMark is in the document of each deployment that runs everywhere. A search for it is much cheaper than
-// decoding.
+// everywhereMark is the JSON text that the document of each deployment with placement.everywhere contains. Searching
+// for it is much cheaper than decoding the document.
 var everywhereMark = []byte(`"everywhere":true`)
 
-// EffectsOf works out what it causes to store a cluster. It reads nothing of other clusters, because a command may
-// write a thousand of them. So it does not foresee what depends on those, or on load: affinity, a full cluster, and
-// where a deployment moves that does not run everywhere.
+// EffectsOf predicts the effects of storing a cluster: which deployments come to it or leave it, and whether a freeze
+// begins or ends. It reads no other cluster, because one command may write a thousand of them. So it does not predict
+// effects that depend on other clusters or on load: affinity, a full cluster, and where a deployment without
+// placement.everywhere moves.
 func EffectsOf(r storage.Reader, after model.Cluster) (model.ClusterEffects, error) {
 	var effects model.ClusterEffects
-	before, err := web.StoredIn{Reader: r}.GetCluster(context.Background(), after.Name)
+	before, err := web.StoredDocuments{Reader: r}.GetCluster(context.Background(), after.Name)
 	if model.CodeOf(err) == model.CodeNotFound {
 		before, err = model.Cluster{Name: after.Name, Cordoned: true}, nil // it has admitted nothing
 	}
@@ -36,7 +37,8 @@ func EffectsOf(r storage.Reader, after model.Cluster) (model.ClusterEffects, err
 	return effects, err
 }
 
-// movesOf returns the deployments that a change brings to a cluster, and those that it takes away.
+// movesOf returns the deployments that come to a cluster when its document changes from before to after, and the
+// deployments that leave it.
 func movesOf(r storage.Reader, before, after *model.Cluster) (comes []string, leaves []model.Departure, _ error) {
 	isReselected := !maps.Equal(before.Labels, after.Labels) || !slices.Equal(before.Environments, after.Environments)
 	if !isReselected && before.Draining == after.Draining && isOpen(before) == isOpen(after) {
@@ -72,8 +74,8 @@ func movesOf(r storage.Reader, before, after *model.Cluster) (comes []string, le
 	return comes, leaves, err
 }
 
-// placementOf decodes only the members of a deployment that say where it may run. Its status may list a thousand
-// clusters.
+// placementOf decodes only the fields of a deployment that say where it may run. It skips the status, which may list a
+// thousand clusters.
 func placementOf(key string, document []byte) (model.Deployment, error) {
 	var d struct {
 		DeletionRequestedAt *time.Time            `json:"deletion_requested_at"`
@@ -96,7 +98,7 @@ func isOpen(c *model.Cluster) bool {
 	return !c.Cordoned && !c.Draining && (c.Capacity == nil || *c.Capacity > 0)
 }
 
-// attracts reports whether a deployment comes to a cluster just because it fits.
+// attracts reports whether a deployment with placement.everywhere would get a new unit in a cluster.
 func attracts(c *model.Cluster, d *model.Deployment) bool {
 	return d.Everywhere() && isOpen(c) && mayStay(d, c)
 }

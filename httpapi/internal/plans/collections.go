@@ -11,9 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// CheckCollections is grids.CheckCollections for the caller of a request.
+// CheckCollections refuses a deployment's collections if using them could reach the objects of another project. It
+// calls grids.CheckCollections with the projects that the request's caller may see.
 func CheckCollections(rq web.Request, d *model.Deployment, names ...string) error {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	return grids.CheckCollections(ctx, rq.Node.Store, seenBy(rq), d, names)
 }
@@ -26,16 +27,16 @@ func seenBy(rq web.Request) func(project string) bool {
 	}
 }
 
-// CollectionWarnings tells of the collections that CheckCollections would refuse. That costs a scan,
-// so it checks only names that users chose. On an error, only the warning is lost.
+// CollectionWarnings returns a warning for each collection of the stored deployments that CheckCollections would
+// refuse. That check costs a scan, so only names that users chose are checked. On an error, only the warning is lost.
 func CollectionWarnings(rq web.Request, index uint64, stored []storage.PutDeployment) (warnings []string) {
 	projects := map[string]string{}
 	for _, put := range stored {
-		if !bytes.Contains(put.Document, grids.CollectionsMark) {
+		if !bytes.Contains(put.Document, grids.CollectionsJSONPrefix) {
 			continue
 		}
-		project, _ := rq.Projects(put) // in a dry run, the package may not exist yet
-		_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
+		project, _ := rq.ProjectLimit(put) // in a dry run, the package may not exist yet
+		_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := r.Get(storage.PackageKey(put.Package))
 			if pkg != nil {
 				project = storage.ProjectOf(pkg)
@@ -53,7 +54,7 @@ func CollectionWarnings(rq web.Request, index uint64, stored []storage.PutDeploy
 	if len(projects) == 0 {
 		return nil
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	problems, _ := grids.CollectionProblems(ctx, rq.Node.Store, seenBy(rq), projects, nil)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), web.MaxWarnings)] {

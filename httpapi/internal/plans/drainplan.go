@@ -46,7 +46,7 @@ func DryRunDrain(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := rq.AwaitInventory(info.Index); err != nil {
+	if err := rq.WaitForClusterView(info.Index); err != nil {
 		return err
 	}
 	// Deployments that move first use up capacity for those that follow.
@@ -55,7 +55,7 @@ func DryRunDrain(rq web.Request) error {
 		if subject.Deployment.DeletionRequestedAt != nil {
 			continue
 		}
-		move, err := leave(rq.Node, subject, name, taken)
+		move, err := planDrainMove(rq.Node, subject, name, taken)
 		if err != nil {
 			return err
 		}
@@ -64,15 +64,15 @@ func DryRunDrain(rq web.Request) error {
 	return rq.AnswerLarge(&answer)
 }
 
-// judgeDrains annotates a plan's placements in draining clusters: the deployment either leaves when
-// its turn comes, or cannot leave.
-func judgeDrains(node *web.Node, subject Subject, clusters []plan.Cluster, answer *Answer) error {
+// annotateDrains adds to a plan, for each draining cluster, whether the deployment will leave that cluster soon or
+// cannot leave it.
+func annotateDrains(node *web.Node, subject Subject, clusters []plan.Cluster, answer *Answer) error {
 	for i := range clusters {
-		if !clusters[i].ToLeave || answer.Reason != "" {
+		if !clusters[i].DrainPending || answer.Reason != "" {
 			continue
 		}
 		name := clusters[i].Name
-		move, err := leave(node, subject, name, map[string]int{})
+		move, err := planDrainMove(node, subject, name, map[string]int{})
 		if err != nil {
 			return err
 		}
@@ -90,8 +90,8 @@ func judgeDrains(node *web.Node, subject Subject, clusters []plan.Cluster, answe
 	return nil
 }
 
-// leave plans a deployment without the given cluster, as the dispatcher does during a drain.
-func leave(node *web.Node, subject Subject, cluster string, taken map[string]int) (model.DrainMove, error) {
+// planDrainMove plans a deployment without the given cluster, as the dispatcher does during a drain.
+func planDrainMove(node *web.Node, subject Subject, cluster string, taken map[string]int) (model.DrainMove, error) {
 	move := model.DrainMove{Deployment: subject.Deployment.Key, To: []string{}}
 	in := Input(node, subject)
 	in.Clusters = slices.Clone(in.Clusters)
@@ -111,12 +111,12 @@ func leave(node *web.Node, subject Subject, cluster string, taken map[string]int
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.Deployment.Key, err)
 	case made.Everywhere():
-		if _, held := Keep(made, subject, in.Clusters).StakeIn(cluster); held {
+		if _, held := MergeWithUnits(made, subject, in.Clusters).UnitAtStakeIn(cluster); held {
 			move.Stays = "its objects there would be lost"
 		}
 		return move, nil
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
-		move.Stays = cmp.Or(made.Stays, made.Shortfall, "no other cluster fits")
+		move.Stays = cmp.Or(made.StrandedReason, made.Shortfall, "no other cluster fits")
 		return move, nil
 	}
 	for _, unit := range made.Units {

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// MaxTogether limits the bytes of documents stored in one change, because the log refuses a change
+	// MaxAtomicWriteBytes limits the total size of the documents in one command, because the log refuses an entry
 	// larger than 1 MiB.
-	MaxTogether = 768 << 10
-	// AroundDocument is about what the log stores with each document, besides its name.
-	AroundDocument = 256
+	MaxAtomicWriteBytes = 768 << 10
+	// DocumentOverheadBytes estimates how many bytes the log stores with each document, besides the document's name.
+	DocumentOverheadBytes = 256
 )
 
-// CheckGroups is GroupProblems for a request that answers with warnings.
+// CheckGroups runs GroupProblems for a request, and adds the warnings to the response.
 func CheckGroups(rq web.Request, set manifest.Set) error {
 	var opts storage.ReadOptions
 	if !slices.ContainsFunc(set.Deployments, func(d model.Deployment) bool { return d.Group() != "" }) {
@@ -31,7 +31,7 @@ func CheckGroups(rq web.Request, set manifest.Set) error {
 		opts.Consistency = storage.Stale // most packages have no group, and their writes must not wait for the leader twice
 	}
 	var warnings []model.Problem
-	_, err := rq.Look(opts, func(r storage.Reader) (err error) {
+	_, err := rq.ViewWithoutHeaders(opts, func(r storage.Reader) (err error) {
 		warnings, err = GroupProblems(rq.Node, r, set)
 		return err
 	})
@@ -44,8 +44,9 @@ func CheckGroups(rq web.Request, set manifest.Set) error {
 	return err
 }
 
-// GroupProblems judges the groups that a set changes, as they would be after its write. It refuses a group that could
-// not be rolled back, and returns a warning for each one that would hold its releases.
+// GroupProblems checks the groups that a set of documents changes, as they would be after the write. It refuses a group
+// that could not be rolled back. It returns a warning for each group whose releases would be blocked because its
+// members disagree.
 func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings []model.Problem, _ error) {
 	touched := map[string]bool{}
 	for i := range set.Packages {
@@ -69,7 +70,7 @@ func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings
 			if err := written.refuseSize(r, members); err != nil {
 				return nil, err
 			}
-			if text := discord(members); text != "" {
+			if text := groupConflictWarning(members); text != "" {
 				warnings = append(warnings, model.Problem{Path: written.subjectOf(members), Message: text})
 			}
 		}
@@ -92,7 +93,8 @@ func refuseJoin(r storage.Reader, d *model.Deployment) error {
 		"needs a deployment that already runs with placement.everywhere; first release it with that and without the group, and add the group when that rollout is complete")
 }
 
-// writtenSet holds the documents of a write, by name. members are those in a group, by package.
+// writtenSet holds the documents of a write, by name. members lists the written deployments that are in a group, by
+// package.
 type writtenSet struct {
 	packages    map[string]*model.Package
 	deployments map[string]bool
@@ -164,9 +166,9 @@ func (w writtenSet) refuseSize(r storage.Reader, members []*model.Deployment) er
 		}
 		size += own
 	}
-	if size > MaxTogether {
+	if size > MaxAtomicWriteBytes {
 		return web.InvalidField(field, "a rollback of group %s would store %d KiB with the classes and functions of its members, and the limit is %d KiB; "+
-			"make those smaller, or move some members to another group", name, (size+1023)>>10, MaxTogether>>10)
+			"make those smaller, or move some members to another group", name, (size+1023)>>10, MaxAtomicWriteBytes>>10)
 	}
 	return nil
 }
@@ -187,11 +189,12 @@ func (w writtenSet) pinnedSize(r storage.Reader, d model.Deployment) (_ int, err
 		}
 	}
 	document, err := model.EncodeDeployment(d)
-	return len(document) + len(d.Key) + AroundDocument, err
+	return len(document) + len(d.Key) + DocumentOverheadBytes, err
 }
 
-// discord says why a group with these members holds its releases, or returns "".
-func discord(members []*model.Deployment) string {
+// groupConflictWarning says why the releases of a group with these members would be blocked, or returns "" if the
+// members agree.
+func groupConflictWarning(members []*model.Deployment) string {
 	conflict := model.GroupConflict(members)
 	if conflict == "" {
 		return ""

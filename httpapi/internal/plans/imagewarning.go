@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// imageWarning says that a function would not start at a site that is offline, or returns "".
+// imageWarning returns a warning if a function could not start while its site is offline, because its image has the tag
+// "latest". Otherwise it returns "".
 func imageWarning(node *web.Node, units []model.DeploymentUnit) string {
 	for i := range units {
 		for _, f := range units[i].Functions {

@@ -12,41 +12,43 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Write is a change of packages and deployments, from any route.
+// Write describes the packages and deployments that a request stores, as the input of a Review.
 type Write struct {
 	Set manifest.Set
-	// Functions has seen all documents of Set.
-	Functions *manifest.Functions
-	// Unchanged has KIND/NAME of documents that are known to be stored as they are. They add no mistake.
+	// Functions finds mistakes in the use of functions. All documents of Set must have been added to it.
+	Functions *manifest.FunctionChecker
+	// Unchanged holds the KIND/NAME of each document that is known to equal its stored version. Such a document adds no
+	// new mistake.
 	Unchanged map[string]bool
 	// Leaving has the keys of the deployments that are deleted with the write, or soon after it.
 	Leaving map[string]bool
 }
 
-// Review finds the mistakes that a Write adds to the stored state. A mistake that is stored already is only a
-// warning, so that it blocks no urgent fix.
+// Review finds the likely mistakes that a Write adds to the stored state. A mistake that is already stored gives only a
+// warning, so that it does not block an urgent fix.
 type Review struct {
 	write    Write
 	written  map[string]*model.Deployment
 	findings []Finding
-	// unpinned has the revision of each deployment whose rollback the write ends.
+	// unpinned maps each deployment whose rollback the write ends to the revision that the rollback had pinned.
 	unpinned map[string]uint64
-	// arriving are the deployments that may come to a cluster, or take a collection.
+	// arriving lists the deployments that the write may bring to a new cluster, or give a new collection.
 	arriving []arrival
 	// copied are the keys of the new deployments that ask for several clusters.
 	copied []string
-	// counted are the deployments with placement.clusters.
+	// counted lists the deployments whose placement.clusters asks for more than one cluster.
 	counted []countedDeployment
 }
 
-// Finding is a mistake, and the warning that takes its place if it is not refused.
+// Finding is a likely mistake in a write, with the warning to show if the write is not refused for it.
 type Finding struct {
 	model.Mistake
 	// Warning has no message if the route has a warning of its own for the mistake.
-	Warning  model.Problem
+	Warning model.Problem
+	// IsStored means that the stored documents already have the mistake.
 	IsStored bool
-	// IsForeign means that the mistake harms another project.
-	IsForeign bool
+	// HarmsOtherProject means that the mistake harms another project.
+	HarmsOtherProject bool
 }
 
 type countedDeployment struct {
@@ -60,14 +62,14 @@ func (v *Review) add(kind, subject string, p model.Problem, advice string, isSto
 	return &v.findings[len(v.findings)-1]
 }
 
-// NewReview reads what a review needs of the state before the write.
+// NewReview starts the review of a write. It reads what it needs from the state before the write.
 func NewReview(before storage.Reader, w Write) (*Review, error) {
 	v := &Review{write: w, written: make(map[string]*model.Deployment, len(w.Set.Deployments)), unpinned: map[string]uint64{}}
-	ctx, stored := context.Background(), web.StoredIn{Reader: before}
-	for _, m := range w.Functions.Added(ctx, stored) {
+	ctx, stored := context.Background(), web.StoredDocuments{Reader: before}
+	for _, m := range w.Functions.NewMistakes(ctx, stored) {
 		v.findings = append(v.findings, Finding{Mistake: m})
 	}
-	for _, p := range w.Set.Passwords(ctx, stored) {
+	for _, p := range w.Set.SuspectedCredentials(ctx, stored) {
 		v.add(manifest.MistakePassword, p.Key, p.Problem(), "", p.IsStored)
 	}
 	for i := range w.Set.Deployments {
@@ -82,7 +84,7 @@ func NewReview(before storage.Reader, w Write) (*Review, error) {
 		if w.Unchanged["package/"+pkg.Name] {
 			continue
 		}
-		if err := lostChecks(before, pkg, skip, lost); err != nil {
+		if err := brokenChecks(before, pkg, skip, lost); err != nil {
 			return nil, err
 		}
 	}
@@ -119,23 +121,24 @@ func askedClusters(d *model.Deployment) int {
 	return int(*d.Placement.Clusters)
 }
 
-// Finish returns all findings. index is that of the view before the write. after returns a written deployment as it would
-// be stored, or the zero value if the write will fail. It is called only for the few that need a plan.
+// Finish completes the review, and returns all findings. index is the log index of the view that NewReview read. after
+// returns a written deployment as it would be stored, or the zero value if the write will fail. Finish calls it only
+// for the few deployments that need a plan.
 func (v *Review) Finish(rq web.Request, index uint64, after func(key string) (Subject, error)) ([]Finding, error) {
 	if rq.Node.PlanInput == nil || len(v.counted)+len(v.unpinned)+len(v.arriving) == 0 {
 		return v.findings, nil
 	}
-	if err := rq.AwaitInventory(index); err != nil {
+	if err := rq.WaitForClusterView(index); err != nil {
 		return nil, err
 	}
 	v.findCutPlacements(rq.Node)
 	platforms := v.platformsIn(rq.Node)
-	err := errors.Join(v.findUndone(rq, after), v.findPersistentCopies(platforms, after), v.findTwins(rq, index, platforms, after))
+	err := errors.Join(v.findRereleases(rq, after), v.findPersistentCopies(platforms, after), v.findCollectionClashes(rq, index, platforms, after))
 	return v.findings, err
 }
 
-// platformsIn returns the clusters that run the platform, whose CRM alone speaks gRPC. The value is false for those that
-// the write registers.
+// platformsIn returns the clusters that run the platform's own CRM, which is the only CRM that speaks gRPC. The map's
+// value is true for a cluster that is already registered, and false for one that the write registers.
 func (v *Review) platformsIn(node *web.Node) map[string]bool {
 	isRegistered := map[string]bool{}
 	if len(v.arriving) == 0 {
@@ -185,9 +188,9 @@ func (v *Review) findCutPlacements(node *web.Node) {
 	}
 }
 
-// findUndone finds the rollbacks that the write ends although it still has the version that they took back. That happens
-// because a pipeline applies all files whenever one of them changes.
-func (v *Review) findUndone(rq web.Request, after func(key string) (Subject, error)) error {
+// findRereleases finds deployments whose rollback the write ends, although the write still has the version that was
+// rolled back. That happens because a pipeline applies all files whenever one of them changes.
+func (v *Review) findRereleases(rq web.Request, after func(key string) (Subject, error)) error {
 	var groups []string
 	for i := range v.write.Set.Deployments {
 		d := &v.write.Set.Deployments[i]
@@ -199,7 +202,7 @@ func (v *Review) findUndone(rq web.Request, after func(key string) (Subject, err
 		if err != nil {
 			return err
 		}
-		revision, err := undoneBy(rq, s, v.unpinned[d.Key])
+		revision, err := rereleasedRevision(rq, s, v.unpinned[d.Key])
 		if err != nil {
 			return err
 		}
@@ -216,25 +219,26 @@ func (v *Review) findUndone(rq web.Request, after func(key string) (Subject, err
 	return nil
 }
 
-// undoneBy is Answer.Undone for a deployment that was pinned to a revision.
-func undoneBy(rq web.Request, s Subject, pinned uint64) (uint64, error) {
+// rereleasedRevision returns the rolled-back revision whose content the write would release again, or 0. pinned is the
+// revision to which the rollback had pinned the deployment.
+func rereleasedRevision(rq web.Request, s Subject, pinned uint64) (uint64, error) {
 	if s.Deployment.Key == "" {
 		return 0, nil
 	}
 	answer, err := Make(rq, s, false)
-	if err != nil || answer.Undone != 0 || s.Before == nil || s.Before.IsReturn() || s.Deployment.Group() != "" {
+	if err != nil || answer.Undone != 0 || s.NewestRevision == nil || s.NewestRevision.IsReturn() || s.Deployment.Group() != "" {
 		return answer.Undone, err
 	}
-	// The leader has not read the rollback yet, so the newest revision is the one that it takes back.
+	// The leader has not processed the rollback yet, so the newest revision is still the one that the rollback undoes.
 	drafted, good := s.draft(rq.Node, false), s.history.Find(pinned)
 	isPlanned := func(r *model.Revision) bool { return r.IsPlannedAs(drafted.made.Template, drafted.made.ClassSpec) }
-	if drafted.err == nil && good != nil && isPlanned(s.Before) && !isPlanned(good) {
-		return s.Before.Revision, nil
+	if drafted.err == nil && good != nil && isPlanned(s.NewestRevision) && !isPlanned(good) {
+		return s.NewestRevision.Revision, nil
 	}
 	return 0, nil
 }
 
-// Functions returns the functions that a subject runs, without its overrides.
+// Functions returns the functions that the deployment runs, without its overrides for single environments.
 func (s *Subject) Functions() []model.FunctionDeploymentSpec {
 	if len(s.Deployment.Functions) > 0 {
 		return s.Deployment.Functions

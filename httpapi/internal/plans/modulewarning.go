@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// moduleWarning says why a data grid would not get a module of its unit, or returns "".
+// moduleWarning says why the data grid of one of the units could not download a module, or returns "".
 func moduleWarning(node *web.Node, units []model.DeploymentUnit) string {
 	for i := range units {
 		for _, f := range units[i].Functions {
@@ -26,7 +26,7 @@ func moduleWarning(node *web.Node, units []model.DeploymentUnit) string {
 				return fmt.Sprintf("data grids can't pull the module of %s, because its URL has both a tag and a digest: leave out the tag", f.FunctionKey)
 			}
 			c, known := node.Clusters.Cluster(units[i].TargetCluster)
-			if _, own := modules.IDAt(node.Config.Scripts.ArtifactBaseURL, address); own && model.IsSiteURL(c.BaseURL) {
+			if _, own := modules.IDUnderBaseURL(node.Config.Scripts.ArtifactBaseURL, address); own && model.IsSiteURL(c.BaseURL) {
 				continue // the agent fetches it
 			}
 			if why := whyUnreachable(address, c.BaseURL); known && why != "" {
@@ -41,8 +41,9 @@ func moduleWarning(node *web.Node, units []model.DeploymentUnit) string {
 // taggedDigest matches a reference such as oci://registry/repo:tag@sha256:….
 var taggedDigest = regexp.MustCompile(`^oci://[^/]+/[^@]*:[^@/]+@`)
 
-// whyUnreachable says why the data grids of a CRM do not reach a module's URL, or returns "" if they may.
-// A node without scripts.artifact_base_url hands out loopback URLs, and the chart sets a Service's name.
+// whyUnreachable says why the data grids of a CRM cannot reach a module's URL, or returns "" if they may. There are two
+// usual causes: a node without scripts.artifact_base_url hands out loopback URLs, and the Helm chart sets that URL to a
+// Service name, which other clusters cannot resolve.
 func whyUnreachable(module, crmURL string) string {
 	if loopbackHost(crmURL) != "" {
 		return ""
@@ -83,15 +84,15 @@ func loopbackHost(address string) string {
 	return ""
 }
 
-// compilePause warns if a data grid with modules is to take over a volume. The one that answers
-// must stop before the new one can begin to compile.
+// compilePause returns a warning if a new data grid with modules is to take over a volume, and otherwise "". The
+// serving data grid must stop before the new one can begin to compile, so calls fail meanwhile.
 func compilePause(made plan.Plan, have []model.UnitStatus) string {
 	if made.Volume() == nil || !made.Units[0].HasModules() {
 		return ""
 	}
-	grid := plan.GridOf(made.Units[0])
+	grid := plan.GridDigestOf(made.Units[0])
 	if !slices.ContainsFunc(have, func(u model.UnitStatus) bool {
-		return u.Phase == model.UnitRunning && u.Grid != grid && made.TakesOver(&u)
+		return u.Phase == model.UnitRunning && u.Grid != grid && made.TakesOverVolume(&u)
 	}) {
 		return ""
 	}
@@ -100,7 +101,7 @@ func compilePause(made plan.Plan, have []model.UnitStatus) string {
 
 // MissingModule returns an error if a function names a module of this control plane that no node has.
 func MissingModule(rq web.Request, functions []model.FunctionDeploymentSpec) error {
-	ctx := rq.Deadline(SideLookTime)
+	ctx := rq.TimeoutContext(OptionalQueryTimeout)
 	defer ctx.Release()
-	return rq.Node.Modules.Missing(ctx, plan.ModuleURLs(functions))
+	return rq.Node.Modules.CheckAvailable(ctx, plan.ModuleURLs(functions))
 }

@@ -11,23 +11,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReadRollout returns the rollout of a subject as the dispatcher reads it, but without what only the leader knows:
-// the results of checks, and how long it has waited. made is the plan of in, after Keep. For a member of a
-// group, the policy, the status and the clusters are those of the whole group.
+// ReadRollout returns a deployment's rollout as the dispatcher sees it, but without what only the leader knows: the
+// results of checks, and how long it has waited. made is the plan for the input in, after MergeWithUnits. For a member
+// of a group, the policy, the status and the clusters are those of the whole group.
 func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.Situation {
 	return s.rollout(node, in, made).of(s.Deployment.Key)
 }
 
-// rolloutSubject returns what the rollout needs of one deployment. made is nil if that has no plan.
-func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.Subject {
+// rolloutSubject returns the input that package rollout needs for one deployment. made is nil if the deployment has no
+// plan.
+func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.DeploymentInput {
 	windows := map[string]*model.Window{}
-	return rollout.Subject{
-		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: cmp.Or(made, &plan.Plan{}).Placed, Units: s.Have, Stored: s.Have,
+	return rollout.DeploymentInput{
+		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: cmp.Or(made, &plan.Plan{}).Placed, Units: s.RecordedUnits, StoredUnits: s.RecordedUnits,
 		Now:      time.Now(),
 		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
 		PlanGood: func(good model.Revision) (plan.Plan, error) {
-			again, err := plan.MakeAgain(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })
-			return Keep(again, s, in.Clusters), err
+			again, err := plan.MakeForRevision(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })
+			return MergeWithUnits(again, s, in.Clusters), err
 		},
 		Site: func(cluster string) rollout.Site {
 			info, exists := node.Clusters.Cluster(cluster)
@@ -36,24 +37,26 @@ func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) r
 			}
 			site := rollout.Site{Environments: info.Environments, Window: windows[info.Window]}
 			if !exists || !plan.Reachable(info.Health) {
-				site.Link, site.Lost = rollout.Offline, true
+				site.Link, site.InOutage = rollout.Offline, true
 			}
 			return site
 		},
 	}
 }
 
-// undone returns the revision whose content a plan would release again, if that is rejected or the present rollback
-// has taken it back. Otherwise it returns 0. In a group, the content is that of all members together.
+// undone returns the number of the revision whose content a plan would release again, if that revision is rejected or
+// the current rollback has undone it. Otherwise it returns 0. In a group, the content of all members is compared
+// together.
 func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	if s.Deployment.Group() == "" {
-		return undoneIn(s.history, s.Before, func(r model.Revision) bool { return r.IsPlannedAs(made.Template, made.ClassSpec) })
+		return undoneIn(s.history, s.NewestRevision, func(r model.Revision) bool { return r.IsPlannedAs(made.Template, made.ClassSpec) })
 	}
 	found := rolled.of(s.Deployment.Key)
 	if found.Update.Revision == 0 || len(found.History) == 0 {
 		return 0
 	}
-	// A revision from before the group knows only its own member, so it can't tell that the combination is new.
+	// A revision from before the group existed covers only one member, so comparing with it can't show that the
+	// combination of members is new.
 	if slices.ContainsFunc(rolled.found, hasNewContent) {
 		return repeatedChange(rolled.found, found.History)
 	}
@@ -61,8 +64,8 @@ func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	return cmp.Or(whole, repeatedChange(rolled.found, found.History))
 }
 
-// repeatedChange returns a rejected revision of a group whose whole change the update brings again, whatever else it
-// brings. Otherwise it returns 0.
+// repeatedChange returns the number of a group's rejected revision if the newest revision repeats all of its changes,
+// even along with other changes. Otherwise it returns 0.
 func repeatedChange(members rollout.Group, h rollout.History) uint64 {
 	for i, r := range slices.Backward(h) {
 		before := h[:i].Good()
@@ -83,19 +86,22 @@ func repeatedChange(members rollout.Group, h rollout.History) uint64 {
 	return 0
 }
 
-// contentAt identifies a member's own content in a revision of its group.
+// contentAt returns a text that identifies what a member runs in the given revision of its group.
 func contentAt(h rollout.History, number uint64) string {
 	return cmp.Or(h.Find(number), &model.Revision{}).ContentText()
 }
 
-// hasNewContent reports whether a member's part of the update is in none of its revisions.
+// hasNewContent reports whether the group's newest revision gives a member content that none of the member's stored
+// revisions has.
 func hasNewContent(member rollout.Situation) bool {
 	own := member.Update
 	own.Group = model.GroupRevision{}
 	return !own.Withdrawn && !slices.ContainsFunc(member.History, func(r model.Revision) bool { return r.HasContentOf(&own) })
 }
 
-// undoneIn judges the newest revision that has the content. newest may be nil.
+// undoneIn finds the newest revision for which hasContent is true. It returns that revision's number if the revision is
+// rejected or the current rollback has undone it, and otherwise 0. newest is the deployment's newest revision, and may
+// be nil.
 func undoneIn(h rollout.History, newest *model.Revision, hasContent func(model.Revision) bool) uint64 {
 	for _, r := range slices.Backward(h) {
 		if newest == nil || !hasContent(r) {
@@ -118,8 +124,8 @@ func named(clusters []plan.Cluster, names []string) []plan.Cluster {
 	})
 }
 
-// foresee returns the waves of a rollout, and the clusters that are in none.
-func foresee(s rollout.Situation) (waves []model.Wave, held []string) {
+// previewWaves returns the predicted waves of a rollout, and the clusters that are in no wave.
+func previewWaves(s rollout.Situation) (waves []model.Wave, held []string) {
 	if s.Previous != nil && s.Previous.Reason == model.RolloutClustersDiffer {
 		// Only the leader can compare these files with what the clusters run.
 		return nil, []string{"paused since a restore or an import, unless these files match what its clusters run; then no unit changes"}
@@ -129,7 +135,8 @@ func foresee(s rollout.Situation) (waves []model.Wave, held []string) {
 		waves = all
 	}
 	for _, h := range forecast.Held {
-		// Waits tells of objects and access, and the group's warning of its members.
+		// Skip the causes that are reported elsewhere. Answer.WaitReason covers objects and access, and the group's
+		// warning covers its members.
 		isTold := h.Cause == model.CauseObjects || h.Cause == model.CauseAccess || h.Cause == model.CauseGroup
 		if !isTold {
 			held = append(held, h.String())

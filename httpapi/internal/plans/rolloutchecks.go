@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// RefuseChecks refuses a rollout check whose method could never be called, unless force is set. It
-// always refuses a check that could reach another project, as a call of a user would be.
-func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
+// ValidateRolloutChecks refuses a rollout check whose method could never be called, unless force is set. It always
+// refuses a check that could reach the objects of another project, just as a user's call would be refused.
+func ValidateRolloutChecks(rq web.Request, set manifest.Set, force bool) error {
 	set.Deployments = slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return d.Check() == nil })
 	if len(set.Deployments) == 0 {
 		return nil
@@ -28,11 +28,11 @@ func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
 			if err != nil {
 				return err
 			}
-			if d.Project, _ = rq.Projects(storage.PutPackage{Name: d.PackageName}); pkg != nil { // the write reports the error
+			if d.Project, _ = rq.ProjectLimit(storage.PutPackage{Name: d.PackageName}); pkg != nil { // the write reports the error
 				d.Project = storage.ProjectOf(pkg)
 			}
 		}
-		problems, err = set.CheckProblems(context.Background(), web.StoredIn{Reader: r})
+		problems, err = set.CheckProblems(context.Background(), web.StoredDocuments{Reader: r})
 		return err
 	})
 	if err == nil && !force {
@@ -44,17 +44,18 @@ func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
 	return err
 }
 
-// checkMark is in the document of a deployment that has a check.
+// checkMark is the JSON text that the document of each deployment with a rollout check contains.
 var checkMark = []byte(`"check":{`)
 
-// lostChecks calls visit for each stored deployment whose check a package would break. RefuseChecks judges the
-// deployments that are written, so skip names those, and the ones that are deleted.
-func lostChecks(r storage.Reader, pkg *model.Package, skip func(key string) bool, visit func(key string, problem model.Problem)) error {
+// brokenChecks calls visit for each stored deployment whose rollout check the new version of a package would break.
+// skip must return true for the deployments that the write deletes, and for those that it stores, which
+// ValidateRolloutChecks covers.
+func brokenChecks(r storage.Reader, pkg *model.Package, skip func(key string) bool, visit func(key string, problem model.Problem)) error {
 	return storage.ByPackage.Scan(r, pkg.Name, "", func(key string) (bool, error) {
 		if skip(key) {
 			return true, nil
 		}
-		problem, err := lostCheck(r, key, pkg)
+		problem, err := brokenCheck(r, key, pkg)
 		if problem != nil {
 			visit(key, *problem)
 		}
@@ -62,7 +63,7 @@ func lostChecks(r storage.Reader, pkg *model.Package, skip func(key string) bool
 	})
 }
 
-func lostCheck(r storage.Reader, key string, after *model.Package) (*model.Problem, error) {
+func brokenCheck(r storage.Reader, key string, after *model.Package) (*model.Problem, error) {
 	document, err := r.Get(storage.DeploymentKey(key))
 	if err != nil || !bytes.Contains(document, checkMark) {
 		return nil, err
@@ -93,7 +94,7 @@ func rolloutWarning(in plan.Input, made plan.Plan) string {
 		}
 		cluster := in.Clusters[at]
 		canary = canary || d.Rollout.IsCanary(cluster.Name, cluster.Environments)
-		if d.Check() != nil && !cluster.Capabilities.Seen() && !cluster.Undetected {
+		if d.Check() != nil && !cluster.Capabilities.HasKubernetesAccess() && !cluster.AccessUndetected {
 			blind = append(blind, cluster.Name)
 		}
 	}

@@ -27,27 +27,30 @@ const (
 // MaxPackagePlans limits how many deployments the dry run of a package plans.
 const MaxPackagePlans = 500
 
-// Subject is a deployment to plan, as it is stored or as it would be stored.
+// Subject is a deployment to plan, as it is stored or as it would be stored, with its package, its revisions and its
+// units.
 type Subject struct {
 	Deployment model.Deployment
-	// pkg may lack what concerns only other deployments.
+	// pkg is the deployment's package. It may lack the classes and functions that only other deployments use.
 	pkg model.Package
-	// history holds the deployment's revisions. Before is the newest, or nil if it has none.
-	history rollout.History
-	Before  *model.Revision
-	// Have lists the recorded units.
-	Have []model.UnitStatus
-	Would  string
-	// Lose is the hint on how to allow the loss of objects for a change that is not stored yet. It
-	// is empty for a stored change.
-	Lose string
-	// Others are the other members of the deployment's group, sorted by key.
-	Others []Subject
-	// shared is set for a member of a group that Subjects has read.
-	shared *groupWork
+	// history holds the deployment's revisions. NewestRevision is the newest of them, or nil if there is none.
+	history        rollout.History
+	NewestRevision *model.Revision
+	// RecordedUnits holds the deployment's stored unit records.
+	RecordedUnits []model.UnitStatus
+	// Would is what the write would do to the deployment: WouldCreate, WouldUpdate or WouldNothing.
+	Would string
+	// LoseObjectsHint tells the user how to allow the loss of objects for a change that is not stored yet. It is empty
+	// for a stored change.
+	LoseObjectsHint string
+	// OtherMembers holds the other members of the deployment's group, sorted by key.
+	OtherMembers []Subject
+	// shared is the cache of the deployment's group. It is set only for a member of a group that was read by a
+	// SubjectReader.
+	shared *groupCache
 }
 
-// ReadSubject reads what the plan of a deployment is made from.
+// ReadSubject reads everything that is needed to plan a deployment, including the other members of its group.
 func ReadSubject(r storage.Reader, key string) (Subject, error) {
 	s, err := readAlone(r, key)
 	if err != nil || s.Deployment.Group() == "" {
@@ -58,45 +61,45 @@ func ReadSubject(r storage.Reader, key string) (Subject, error) {
 		if members[i].Key != key {
 			var other Subject
 			other, err = readAlone(r, members[i].Key)
-			s.Others = append(s.Others, other)
+			s.OtherMembers = append(s.OtherMembers, other)
 		}
 	}
 	return s, err
 }
 
-// Subjects reads subjects from one view, so that each member of a group is read and planned only once. Its subjects must
-// keep their documents, and must be used by one goroutine.
-type Subjects struct {
+// SubjectReader reads deployments to plan from one view of the store, so that each member of a group is read and
+// planned only once. The documents in its results must not be changed, and the results must be used by one goroutine.
+type SubjectReader struct {
 	r storage.Reader
-	// members holds all members of the groups so far, by key.
+	// members holds all members of the groups that have been read so far, by key.
 	members map[string]Subject
 }
 
-// NewSubjects returns a Subjects that reads from r.
-func NewSubjects(r storage.Reader) Subjects { return Subjects{r, map[string]Subject{}} }
+// NewSubjectReader returns a SubjectReader that reads from r.
+func NewSubjectReader(r storage.Reader) SubjectReader { return SubjectReader{r, map[string]Subject{}} }
 
-// Read is like ReadSubject.
-func (all Subjects) Read(key string) (Subject, error) {
+// Read is like ReadSubject, but reads the members of a group only once.
+func (all SubjectReader) Read(key string) (Subject, error) {
 	if s, known := all.members[key]; known {
 		return s, nil
 	}
 	s, err := ReadSubject(all.r, key)
-	if err != nil || len(s.Others) == 0 {
+	if err != nil || len(s.OtherMembers) == 0 {
 		return s, err
 	}
-	members, shared := slices.Concat(s.Others, []Subject{s}), &groupWork{drafts: map[string]draft{}}
+	members, shared := slices.Concat(s.OtherMembers, []Subject{s}), &groupCache{drafts: map[string]draft{}}
 	slices.SortFunc(members, func(a, b Subject) int { return strings.Compare(a.Deployment.Key, b.Deployment.Key) })
 	for i := range members {
-		members[i].Others, members[i].shared = nil, shared
+		members[i].OtherMembers, members[i].shared = nil, shared
 	}
 	for i, member := range members {
-		member.Others = slices.Concat(members[:i], members[i+1:])
+		member.OtherMembers = slices.Concat(members[:i], members[i+1:])
 		all.members[member.Deployment.Key] = member
 	}
 	return all.members[key], nil
 }
 
-// readAlone is ReadSubject without Others.
+// readAlone is like ReadSubject, but does not read the other members of the deployment's group.
 func readAlone(r storage.Reader, key string) (Subject, error) {
 	var s Subject
 	d, err := web.ExistingDeployment(r, key)
@@ -114,8 +117,8 @@ func readAlone(r storage.Reader, key string) (Subject, error) {
 	if s.history, err = readHistory(r, &d); err != nil {
 		return s, err
 	}
-	s.Before = s.history.Find(d.Revision)
-	s.Have, err = storage.DecodeUnits(r, key)
+	s.NewestRevision = s.history.Find(d.Revision)
+	s.RecordedUnits, err = storage.DecodeUnits(r, key)
 	return s, err
 }
 

@@ -15,7 +15,7 @@ import (
 func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) {
 	rq.WarnIneffective(CollectionWarnings(rq, index, stored))
 	if slices.ContainsFunc(stored, func(d storage.PutDeployment) bool { return storage.AsksForBackups(d.Document) }) {
-		if err := rq.Node.ObjectBackups.Configured(); err != nil {
+		if err := rq.Node.ObjectBackups.CheckConfigured(); err != nil {
 			rq.Warn("backup: " + err.Error())
 		}
 	}
@@ -28,7 +28,7 @@ func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 		return
 	}
 	// The cluster may have been added a moment ago, through another node.
-	if err := rq.AwaitInventory(index); err != nil {
+	if err := rq.WaitForClusterView(index); err != nil {
 		return
 	}
 	if unknown = UnknownTargets(rq.Node, unknown); len(unknown) > 0 {
@@ -36,11 +36,12 @@ func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 	}
 }
 
-// WarnUnusedNames warns about settings of deployments that name a place in vain.
+// WarnUnusedNames warns about settings of deployments that have no effect, because they are for a cluster or
+// environment that the planner never looks up.
 func WarnUnusedNames(rq web.Request, deployments ...model.Deployment) {
 	unused := func() (texts []string) {
 		for i := range deployments {
-			texts = append(texts, manifest.UnusedNames(&deployments[i], func(name string) bool { return IsCluster(rq.Node, name) })...)
+			texts = append(texts, manifest.UnusedNameWarnings(&deployments[i], func(name string) bool { return IsCluster(rq.Node, name) })...)
 		}
 		slices.Sort(texts)
 		return slices.Compact(texts)
@@ -50,8 +51,8 @@ func WarnUnusedNames(rq web.Request, deployments ...model.Deployment) {
 	}
 	// The cluster may have been added a moment ago, through another node. On an error, only the
 	// warning is lost.
-	info, err := rq.Look(storage.ReadOptions{}, func(storage.Reader) error { return nil })
-	if err == nil && rq.AwaitInventory(info.Index) == nil {
+	info, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(storage.Reader) error { return nil })
+	if err == nil && rq.WaitForClusterView(info.Index) == nil {
 		texts := unused()
 		rq.WarnIneffective(texts[:min(len(texts), web.MaxWarnings)])
 	}
@@ -60,7 +61,7 @@ func WarnUnusedNames(rq web.Request, deployments ...model.Deployment) {
 // IsCluster reports whether a cluster has this name, or is about to be registered under it.
 func IsCluster(node *web.Node, name string) bool {
 	_, known := node.Clusters.Cluster(name)
-	return known || node.Configured != nil && node.Configured(name)
+	return known || node.IsClusterConfigured != nil && node.IsClusterConfigured(name)
 }
 
 // TargetNames returns the names of all clusters and their environments.

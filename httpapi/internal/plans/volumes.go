@@ -14,26 +14,26 @@ import (
 )
 
 const (
-	// SideLookTime limits how long a request waits for a cluster or a node if it can answer without them,
-	// as for a warning about volumes or modules.
-	SideLookTime = 3 * time.Second
+	// OptionalQueryTimeout limits how long a request waits for a cluster or a node whose answer it can do without, for
+	// example to warn about volumes or modules.
+	OptionalQueryTimeout = 3 * time.Second
 	// clockSlack is how far a Kubernetes cluster's clock may lag behind ours.
 	clockSlack = 3 * time.Second
 )
 
-// checkedPlan is a plan with what its cluster says about its volume.
+// checkedPlan is a plan with its warnings, including what the cluster reports about the plan's volume.
 type checkedPlan struct {
 	plan.Plan
-	// warning tells the user that a persistent class gets no volume, a volume that already holds objects
-	// or one of another size, that a cluster can't reach a module, that a class pauses to compile one, that
-	// a check or a canary can't work, and that a method has no function.
+	// warning joins all warnings about the plan. For example, a persistent class gets no volume, or a volume that
+	// already holds objects or has another size; a cluster can't reach a module; a class pauses to compile a module; a
+	// check or a canary can't work; or a method has no function.
 	warning string
-	// oldClaim is the claim from an earlier stay in the cluster to which the deployment moves.
+	// oldClaim is the claim that the deployment left behind when it last ran in the cluster to which it now moves.
 	oldClaim model.BoundClaim
 }
 
-// planWithWarnings completes a draft. It asks the cluster about a volume that is not in use yet, or that
-// should have a certain size.
+// planWithWarnings adds the warnings to a plan. It asks the cluster about a volume that is not in use yet, or that
+// should have a certain size. If the cluster can't provide the volume, it may plan again without one.
 func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (checkedPlan, error) {
 	in, made, err := drafted.in, drafted.made, drafted.err
 	var warning string
@@ -47,13 +47,13 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		warning = "each site has its own objects, so the sites' routers must not be linked: while a site's data grid is away, another site's would take its writes"
 	}
 	if v != nil && !made.Everywhere() && rq.Node.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
-		ctx := rq.Deadline(SideLookTime - time.Since(rq.Ctx.Time()))
+		ctx := rq.TimeoutContext(OptionalQueryTimeout - time.Since(rq.Ctx.Time()))
 		defer ctx.Release()
 		obstacle, claim := rq.Node.Kubernetes.CheckVolume(ctx, made.Units[0])
 		cluster, created := made.Units[0].TargetCluster, claim.CreatedAt.UTC().Format(time.RFC3339)
 		switch {
 		case obstacle != "" && served:
-		case obstacle != "" && made.WaitsForVolume():
+		case obstacle != "" && made.RequiresVolume():
 			warning = "it waits for the volume that it asks for: cluster " + cluster + ": " + obstacle
 		case obstacle != "":
 			in.NoVolume = "cluster " + cluster + ": " + obstacle
@@ -70,7 +70,7 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
 	}
 	if v != nil && !served {
-		warning = joinWarnings(defaultVolumeWarning(d, &made), warning, twinWarning(rq, d, made))
+		warning = joinWarnings(defaultVolumeWarning(d, &made), warning, sameClassWarning(rq, d, made))
 	}
 	switch c := d.Persistent(); {
 	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
@@ -82,8 +82,8 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), imageWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made), made.MethodsWarning()), old}, err
 }
 
-// defaultVolumeWarning says what follows from a volume that nobody has asked for, and how to opt out. It returns "" if
-// the plan has no such volume.
+// defaultVolumeWarning explains the consequences of a volume that a class gets by default, and how to opt out. It
+// returns "" if the plan has no such volume.
 func defaultVolumeWarning(d *model.Deployment, made *plan.Plan) string {
 	if v := made.Volume(); v == nil || v.Request != nil || !made.ClassSpec.LeavesOutPersistent() {
 		return ""
@@ -99,9 +99,9 @@ func joinWarnings(warnings ...string) string {
 	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
 }
 
-// twinWarning names another deployment that serves the same class from its own volume in a cluster of a plan, or returns "".
-// That happens if a user changes the key in a file.
-func twinWarning(rq web.Request, d *model.Deployment, made plan.Plan) (warning string) {
+// sameClassWarning returns a warning if another deployment serves the same class from its own volume in one of the
+// plan's clusters, and otherwise "". That happens if a user changes a deployment's key in a file.
+func sameClassWarning(rq web.Request, d *model.Deployment, made plan.Plan) (warning string) {
 	seen := map[string]bool{d.Key: true}
 	look := func(r storage.Reader, cluster string) error {
 		return storage.UnitsOnCluster(r, cluster, func(key, _ string) (bool, error) {
@@ -122,7 +122,7 @@ func twinWarning(rq web.Request, d *model.Deployment, made plan.Plan) (warning s
 		})
 	}
 	// On an error, only the warning is lost.
-	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+	_, _ = rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		for i := 0; i < len(made.Units) && err == nil && warning == ""; i++ {
 			err = look(r, made.Units[i].TargetCluster)
 		}
@@ -144,10 +144,11 @@ func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
 	return fmt.Sprintf("odgm.volume.size is %s, but claim %s keeps its %s, because Kubernetes does not shrink claims", *request.Size, claim.Name, claim.Size)
 }
 
-// warningMarks are in the documents of deployments that planWithVolume may warn about.
+// warningMarks are JSON texts to search for in a deployment's document. If the document contains one, planWithWarnings
+// may have a warning for it.
 var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), checkMark, []byte(`"canary":[`), storage.EverywhereMark}
 
-// WarnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
+// WarnVolumes adds the warnings of planWithWarnings to the response, for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
 func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) {
 	if rq.Node.PlanInput == nil {
@@ -155,7 +156,7 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 	}
 	for _, d := range stored {
 		var subject Subject
-		_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
+		_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
 			isMarked := slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) })
 			if isMarked || pkg != nil && (hasVolumesOrModules(pkg) || mayLackFunction(d, pkg) || mayHaveDefaultVolume(rq.Node, d, pkg)) {
@@ -163,12 +164,13 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 			}
 			return err
 		})
-		if err != nil || subject.Deployment.Key == "" || rq.AwaitInventory(index) != nil {
+		if err != nil || subject.Deployment.Key == "" || rq.WaitForClusterView(index) != nil {
 			continue
 		}
-		checked, _ := planWithWarnings(rq, subject.draft(rq.Node, false), subject.Have)
+		checked, _ := planWithWarnings(rq, subject.draft(rq.Node, false), subject.RecordedUnits)
 		warning := checked.warning
-		// A plan has no such warning, because apply uploads modules only after it has planned.
+		// planWithWarnings does not warn about missing modules, because the command line uploads modules only after its
+		// dry run.
 		if err := MissingModule(rq, checked.Functions); err != nil {
 			warning = joinWarnings(warning, web.AsModelError(err).Message)
 		}
@@ -187,8 +189,9 @@ func hasVolumesOrModules(p *model.Package) bool {
 		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
 }
 
-// mayHaveDefaultVolume reports whether a deployment names one cluster whose Kubernetes is accessible, and its class leaves
-// out state_spec.persistent. Most classes leave that out, so this spares the writes for all other clusters a plan.
+// mayHaveDefaultVolume reports whether a deployment names one cluster whose Kubernetes is accessible, and its class
+// leaves out state_spec.persistent. Most classes leave that out, so the test of the cluster saves planning on most
+// other writes.
 func mayHaveDefaultVolume(node *web.Node, d storage.PutDeployment, p *model.Package) bool {
 	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
 	if len(d.Environments) != 1 || !class.LeavesOutPersistent() {
@@ -198,8 +201,8 @@ func mayHaveDefaultVolume(node *web.Node, d storage.PutDeployment, p *model.Pack
 	return cluster.Health.InPlace
 }
 
-// mayLackFunction reports whether a deployment lists its own functions, and names not all that its class binds.
-// Many clients always list them, so this spares their writes a plan.
+// mayLackFunction reports whether a deployment lists its own functions, but not all functions that its class binds.
+// Many clients always list the functions, so testing for a missing one saves planning on most of their writes.
 func mayLackFunction(d storage.PutDeployment, p *model.Package) bool {
 	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
 	return bytes.Contains(d.Document, []byte(`"functions":[{`)) && slices.ContainsFunc(class.FunctionBindings, func(b model.FunctionBinding) bool {

@@ -14,17 +14,18 @@ import (
 type Deployment struct {
 	Document model.Deployment
 	Units    []model.UnitStatus
-	// Revisions holds the revisions of the units and the newest one, as far as they are still stored.
+	// Revisions holds the revisions that the units run, and the deployment's newest revision, by number. Revisions that
+	// are no longer stored are missing.
 	Revisions map[uint64]model.Revision
-	// Rollout is the result of RolloutOf, or nil.
+	// Rollout is the progress of the deployment's rollout (see RolloutOf), or nil if there is none to show.
 	Rollout *model.ResourceRollout
 }
 
-// Clusters looks up a cluster by name.
-type Clusters func(name string) (model.ClusterInfo, bool)
+// ClusterLookup looks up a cluster by name.
+type ClusterLookup func(name string) (model.ClusterInfo, bool)
 
 // OfDeployment returns the tree of a deployment, with all its clusters.
-func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
+func OfDeployment(d Deployment, clusters ClusterLookup) model.ResourceNode {
 	summary := d.Document.Summary()
 	node := model.ResourceNode{
 		Kind: model.ResourceDeployment, Name: summary.Key, State: model.ResourceState(summary.State), Why: summary.Why, Since: summary.Since,
@@ -33,7 +34,8 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 	if summary.Group != "" {
 		node.Detail = strings.TrimSuffix("group "+summary.Group+", "+node.Detail, ", ")
 	}
-	// A cluster that the deployment is leaving has units, and one that it is entering may have none.
+	// Collect the clusters from both the placement and the units. A cluster that the deployment is leaving still has
+	// units, and a cluster that it is entering may have none yet.
 	units, standsFor := map[string][]model.UnitStatus{}, map[string]string{}
 	for _, place := range d.Document.PlacedOn {
 		units[place.Cluster], standsFor[place.Cluster] = nil, place.For
@@ -68,7 +70,8 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 		node.Children = append(node.Children, sorted(marked(cluster)))
 	}
 	if node = sorted(marked(node)); summary.Sites != nil {
-		// A failing site needs a person, and an offline one mostly does not.
+		// List the sites in the order of summary.Sites.Worst, because a failing site needs a person's attention, and an
+		// offline site usually does not.
 		place := func(cluster model.ResourceNode) uint {
 			return uint(slices.IndexFunc(summary.Sites.Worst, func(s model.SiteTrouble) bool { return s.Cluster == cluster.Name })) // -1 comes last
 		}
@@ -77,7 +80,8 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 	return node
 }
 
-// clusterNode shows the health of the cluster itself. A cluster is not down because a unit in it is.
+// clusterNode returns the tree node of a cluster. Its state is the health of the cluster itself: a unit that is down
+// does not make its cluster down.
 func clusterNode(name string, info model.ClusterInfo, exists bool) model.ResourceNode {
 	node := model.ResourceNode{Kind: model.ResourceCluster, Name: name, State: unknown, Why: "it is not registered"}
 	if !exists {
@@ -100,7 +104,7 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 	return node
 }
 
-// unitNode returns the node of a unit, without its parts.
+// unitNode returns the tree node of a unit, without the children that partsOf adds.
 func unitNode(unit model.UnitStatus, reachable bool) model.ResourceNode {
 	verdict := unit.Verdict()
 	node := model.ResourceNode{

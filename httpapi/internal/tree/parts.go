@@ -13,7 +13,8 @@ import (
 func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environments []string) []model.FunctionDeploymentSpec {
 	revision, stored := d.Revisions[unit.Revision]
 	if !stored || unit.Content() == plan.UnknownContent {
-		// The unit's revision is no longer kept, or it runs something else. Name the functions, but claim nothing about their images.
+		// The unit's revision is no longer stored, or what the unit runs is unknown. List the functions of the newest
+		// revision by key only, without their images.
 		var named []model.FunctionDeploymentSpec
 		for _, f := range d.Revisions[d.Document.Revision].Deployment.Functions {
 			named = append(named, model.FunctionDeploymentSpec{FunctionKey: f.FunctionKey})
@@ -36,9 +37,9 @@ func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environ
 	return wanted.Functions
 }
 
-// partsOf returns the parts of a unit: its functions, data grid, volume and objects. They all run if
-// the unit does. Otherwise only the part that the unit's reason is about has a state, because the
-// cluster reports nothing about the others.
+// partsOf returns the child nodes of a unit: its functions, data grid, volume and objects. If the unit is running, its
+// parts are shown as running. Otherwise only the part that causes the unit's state gets a state, because the cluster
+// reports nothing about the other parts.
 func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, functions []model.FunctionDeploymentSpec) []model.ResourceNode {
 	var parts []model.ResourceNode
 	for _, f := range functions {
@@ -66,9 +67,9 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 	return parts
 }
 
-// culprit returns the index of the part that a unit's message is about, or -1, and the message without the
-// part's name. The parts begin with the functions. If the record names no part, the message may still quote
-// an image or a claim.
+// culprit finds the part of a unit that the message why is about. It returns the part's index in the result of partsOf
+// (the functions, then the data grid, then the volume), or -1, and the message without the part's name. If the unit
+// record names no part, culprit looks for an image or a volume claim in the message.
 func culprit(unit model.UnitStatus, why string, functions []model.FunctionDeploymentSpec) (int, string) {
 	grid, words := len(functions), strings.Fields(why)
 	quotes := func(name string) bool {
@@ -118,7 +119,8 @@ func functionText(config *model.ProvisionConfig, pending bool) string {
 	}
 }
 
-// secretsText continues a function's detail with Secrets of one kind, by their names in Kubernetes.
+// secretsText returns the text to append to a function's detail for its Secrets of one kind ("secret" or "pull
+// secret"). It uses the names that the Secrets have in Kubernetes.
 func (d Deployment) secretsText(kind string, names []string) string {
 	if len(names) == 0 {
 		return ""

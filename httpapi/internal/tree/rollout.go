@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// RollsOut reports whether a rollout of the deployment is under way, or waits for a user or a cluster.
-func RollsOut(d *model.Deployment) bool {
+// IsRollingOut reports whether a rollout of the deployment is under way, or waits for a user or a cluster.
+func IsRollingOut(d *model.Deployment) bool {
 	status := d.RolloutStatus
 	return status != nil && d.DeletionRequestedAt == nil && status.Phase != model.RolloutRolledBack &&
 		(status.Phase != model.RolloutComplete || len(status.BehindClusters()) > 0)
@@ -20,8 +20,8 @@ var stageOrder = []model.RolloutStage{
 	model.StageNew, model.StageSoaking, model.StageFailed, model.StageMoving, model.StageNext, model.StageOld, model.StageEmpty, model.StageBehind,
 }
 
-// RolloutOf shows the recorded status of a deployment that RollsOut, cluster by cluster. The result is nil if no
-// cluster is selected.
+// RolloutOf describes the recorded progress of a deployment's rollout, cluster by cluster. Call it only if IsRollingOut
+// is true. It returns nil if the rollout covers no cluster.
 func RolloutOf(s rollout.Situation, now time.Time) *model.ResourceRollout {
 	status := s.Previous // that of a group has the generation of the whole group
 	if len(s.Clusters) == 0 {
@@ -44,7 +44,7 @@ func RolloutOf(s rollout.Situation, now time.Time) *model.ResourceRollout {
 		switch {
 		case c.Link == rollout.Offline && slices.Contains(status.BehindClusters(), c.Name):
 			step.Stage = model.StageBehind
-		case step.Wave == 1 && decided.Wait.Cause != model.CauseStopped && status.Reason != model.RolloutClustersDiffer:
+		case step.Wave == 1 && decided.UpdateHold.Cause != model.CauseStopped && status.Reason != model.RolloutClustersDiffer:
 			step.Stage = model.StageNext
 		}
 		shown.Steps = append(shown.Steps, step)

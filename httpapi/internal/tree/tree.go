@@ -24,7 +24,7 @@ const (
 	unknown   model.ResourceState = "unknown"
 )
 
-// worstFirst orders the states. Those before moving need attention.
+// worstFirst lists the states from worst to best. The states listed before the state "moving" need attention.
 var worstFirst = []model.ResourceState{down, unhealthy, degraded, unconfirmed, unknown, moving, running, healthy, ""}
 
 func rank(state model.ResourceState) int { return slices.Index(worstFirst, state) }
@@ -33,27 +33,28 @@ func needsAttention(state model.ResourceState) bool { return rank(state) < rank(
 
 // A package's tree is bounded, so that its size does not grow with the platform.
 const (
-	// mostDeployments is the number of deployments in a package's tree.
-	mostDeployments = 100
-	// mostClusters is the number of clusters below each of them.
-	mostClusters = 10
+	// maxDeployments is the maximum number of deployments in a package's tree.
+	maxDeployments = 100
+	// maxClusters is the maximum number of clusters shown below each deployment in a package's tree.
+	maxClusters = 10
 )
 
-// Choose returns the keys of the deployments that the tree of their package shows, the worst first.
-func Choose(all []model.DeploymentSummary) []string {
+// SelectDeployments returns the keys of the deployments to show in their package's tree: at most maxDeployments, those
+// in the worst state first.
+func SelectDeployments(all []model.DeploymentSummary) []string {
 	sorted := slices.SortedFunc(slices.Values(all), func(a, b model.DeploymentSummary) int {
 		return cmp.Or(rank(model.ResourceState(a.State))-rank(model.ResourceState(b.State)), strings.Compare(a.Key, b.Key))
 	})
-	keys := make([]string, min(len(sorted), mostDeployments))
+	keys := make([]string, min(len(sorted), maxDeployments))
 	for i := range keys {
 		keys[i] = sorted[i].Key
 	}
 	return keys
 }
 
-// OfPackage returns the tree of a package. all are its deployments, and chosen are those that Choose
-// selected.
-func OfPackage(pkg model.Package, all []model.DeploymentSummary, chosen []Deployment, clusters Clusters) model.ResourceNode {
+// OfPackage returns the tree of a package. all holds the summaries of all its deployments, and chosen holds the
+// deployments that SelectDeployments selected.
+func OfPackage(pkg model.Package, all []model.DeploymentSummary, chosen []Deployment, clusters ClusterLookup) model.ResourceNode {
 	// A deployment can outlive its class, after a forced update of the package.
 	byClass := map[string][]model.DeploymentSummary{}
 	for _, class := range pkg.Classes {
@@ -65,7 +66,7 @@ func OfPackage(pkg model.Package, all []model.DeploymentSummary, chosen []Deploy
 	shown := map[string][]model.ResourceNode{}
 	for _, d := range chosen {
 		node := OfDeployment(d, clusters)
-		node.Omitted = max(0, len(node.Children)-mostClusters)
+		node.Omitted = max(0, len(node.Children)-maxClusters)
 		node.Children = node.Children[:len(node.Children)-node.Omitted]
 		shown[d.Document.ClassKey] = append(shown[d.Document.ClassKey], node)
 	}
@@ -104,7 +105,7 @@ func group(kind model.ResourceKind, name string, deployments []model.DeploymentS
 	return node
 }
 
-// marked sets Broken from the node's state and its children.
+// marked returns the node with Broken set if its own state needs attention, or if one of its children is broken.
 func marked(node model.ResourceNode) model.ResourceNode {
 	node.Broken = needsAttention(node.State) || slices.ContainsFunc(node.Children, func(child model.ResourceNode) bool { return child.Broken })
 	return node

@@ -157,8 +157,8 @@ func TestPackageIsBounded(t *testing.T) {
 		all = append(all, model.DeploymentSummary{Key: fmt.Sprintf("d%03d", i), ClassKey: "Cart", State: model.StateRunning})
 	}
 	all[249].State = model.StateDown
-	keys := Choose(all)
-	if len(keys) != mostDeployments || keys[0] != "d249" || keys[1] != "d000" {
+	keys := SelectDeployments(all)
+	if len(keys) != maxDeployments || keys[0] != "d249" || keys[1] != "d000" {
 		t.Fatalf("got %v, want the one that is down and the first 99", keys)
 	}
 	d := cart(nil)
@@ -171,7 +171,7 @@ func TestPackageIsBounded(t *testing.T) {
 	if root.State != degraded || root.Detail != "250 deployments: 1 down, 249 running" || class.Omitted != 249 || unused.Detail != "not deployed" || unused.Broken {
 		t.Errorf("got %q, %q, %d omitted, and %+v", root.State, root.Detail, class.Omitted, unused)
 	}
-	if got := class.Children[0]; len(got.Children) != mostClusters || got.Omitted != 15 || got.Children[0].Name != "c24" {
+	if got := class.Children[0]; len(got.Children) != maxClusters || got.Omitted != 15 || got.Children[0].Name != "c24" {
 		t.Errorf("got %q and %d omitted, want 10 clusters with c24 first", lines(got), got.Omitted)
 	}
 }
@@ -213,8 +213,8 @@ func TestRollout(t *testing.T) {
 		d.Document.RolloutStatus = &model.RolloutStatus{Revision: 2, Phase: c.phase}
 		var got []string
 		d.Document.Revision = 1
-		s := rollout.Read(rollout.Subject{
-			Deployment: &d.Document, Plan: &plan.Plan{Units: planned, Stakes: []plan.Stake{{Cluster: "held", Unit: "old"}}}, Units: records,
+		s := rollout.Read(rollout.DeploymentInput{
+			Deployment: &d.Document, Plan: &plan.Plan{Units: planned, UnitsAtStake: []plan.UnitAtStake{{Cluster: "held", Unit: "old"}}}, Units: records,
 			Defaults: rollout.Defaults{Deadline: time.Hour}, Site: func(name string) rollout.Site {
 				return rollout.Site{Link: map[string]rollout.Link{"lost": rollout.Offline}[name]}
 			},

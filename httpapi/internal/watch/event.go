@@ -8,25 +8,25 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// sharedEvent returns an event in the encoding that all streams send, or all streams that show
-// summaries. The first stream that needs it encodes it. The history keeps the encoding while the
-// event is among the newest, and drops it with the event. It begins with the id line, which a
-// stream omits if it sends another change with the same index next (see withoutID). The encoding
-// does not depend on a stream's filter, so streams of different kinds share it.
+// sharedEvent returns the encoding of an event that all streams share. (Streams that send summaries share a second
+// encoding.) The first stream that needs the encoding creates it, and stores it in memo. The store's change history
+// keeps the memo while the event is among the newest, and drops it with the event. The encoding begins with the id
+// line, which a stream omits if it sends another change with the same index next (see withoutID). It does not depend on
+// a stream's filter, so streams with different filters can share it.
 //
-// Sharing is safe because nothing writes to these bytes after Keep has published them: streams hold
-// references, and their connections only read. If the history drops an event while a stream is
-// still writing it, that stream keeps it alive. A stream holds at most FlushBytes plus one event.
+// Sharing is safe because nothing writes to these bytes after memo.Keep has published them: streams hold references,
+// and their connections only read. If the history drops an event while a stream is still writing it, that stream's
+// reference keeps the bytes alive. A stream holds at most FlushBytes plus one event.
 func sharedEvent(e storage.Event, memo *storage.Memo) []byte {
 	if b := memo.Load(); b != nil {
 		return b
 	}
-	return memo.Keep(appendEvent(make([]byte, 0, len(e.Document)+len(e.Key)+eventText), e))
+	return memo.Keep(appendEvent(make([]byte, 0, len(e.Document)+len(e.Key)+maxEventOverhead), e))
 }
 
-// eventText is an upper bound for an event's size without its document and key, if the key needs no
+// maxEventOverhead is an upper bound for an event's size without its document and key, if the key needs no
 // escapes.
-const eventText = 160
+const maxEventOverhead = 160
 
 // withoutID cuts the id line off an encoded event.
 func withoutID(b []byte) []byte { return b[bytes.IndexByte(b, '\n')+1:] }
@@ -43,7 +43,7 @@ func appendEvent(b []byte, e storage.Event) []byte {
 	b = append(b, `","kind":"`...)
 	b = append(b, e.Kind...)
 	b = append(b, `","key":`...)
-	b = web.AppendText(b, e.Key, false)
+	b = web.AppendJSONString(b, e.Key, false)
 	b = append(b, `,"document":`...)
 	if e.Document == nil {
 		b = append(b, "null"...)

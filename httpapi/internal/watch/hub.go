@@ -26,7 +26,7 @@ type Hub struct {
 	byConn  map[net.Conn]*watchStream
 }
 
-// NewHub returns a hub that admits no stream until Bound is called.
+// NewHub returns a hub that admits no stream until SetLimit is called.
 func NewHub() *Hub {
 	return &Hub{
 		drained: make(chan struct{}),
@@ -35,14 +35,15 @@ func NewHub() *Hub {
 	}
 }
 
-// Bound sets the limit on streams. Existing streams stay open.
-func (hub *Hub) Bound(limit int) {
+// SetLimit sets the limit on streams. Existing streams stay open.
+func (hub *Hub) SetLimit(limit int) {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
 	hub.limit = limit
 }
 
-// reserve takes a slot for w.
+// reserve counts w against the hub's limit on streams. It fails if the hub is closed or full, or if the client already
+// has as many streams as one caller may have.
 func (hub *Hub) reserve(w *watchStream) error {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
@@ -51,11 +52,11 @@ func (hub *Hub) reserve(w *watchStream) error {
 		return model.Errorf(model.CodeUnavailable, "this node is shutting down")
 	case len(hub.streams) >= hub.limit:
 		return model.Errorf(model.CodeUnavailable, "all %d watch streams of this node are in use", hub.limit)
-	case w.share != nil && w.share.Watching.Load() >= web.Part(hub.limit):
+	case w.usage != nil && w.usage.Watching.Load() >= web.PerCallerLimit(hub.limit):
 		return model.Errorf(model.CodeThrottled, "you already use a quarter of the %d watch streams of this node (server.max_watchers)", hub.limit)
 	}
-	if w.share != nil {
-		w.share.Watching.Add(1)
+	if w.usage != nil {
+		w.usage.Watching.Add(1)
 	}
 	hub.streams[w] = false
 	hub.byConn[w.conn] = w
@@ -83,8 +84,8 @@ func (hub *Hub) release(w *watchStream) {
 	}
 	delete(hub.streams, w)
 	delete(hub.byConn, w.conn)
-	if w.share != nil {
-		w.share.Watching.Add(-1)
+	if w.usage != nil {
+		w.usage.Watching.Add(-1)
 	}
 	if hub.closed && len(hub.streams) == 0 {
 		close(hub.drained)

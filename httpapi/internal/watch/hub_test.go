@@ -10,9 +10,9 @@ import (
 // One caller gets at most a quarter of the streams, so other callers still get theirs.
 func TestOneCallerHasOnePartOfTheStreams(t *testing.T) {
 	t.Parallel()
-	hub, mine := NewHub(), web.NewShare()
-	hub.Bound(4)
-	first, second := &watchStream{share: mine}, &watchStream{share: mine}
+	hub, mine := NewHub(), web.NewCallerUsage()
+	hub.SetLimit(4)
+	first, second := &watchStream{usage: mine}, &watchStream{usage: mine}
 	if err := hub.reserve(first); err != nil {
 		t.Fatal(err)
 	}

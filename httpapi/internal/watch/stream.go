@@ -34,13 +34,14 @@ type watchStream struct {
 	conn    net.Conn
 	header  []byte
 	watcher storage.Watcher
-	// wanted is what the client asked for.
+	// wanted holds the start index and the kinds of documents that the client asked for.
 	wanted storage.WatchOptions
 	view   watchView
-	// share is the client's share, if each client is limited to a part of all streams.
-	share *web.Share
-	// allowed rechecks the client's right to the stream.
-	allowed web.Standing
+	// usage counts the streams of this client. It is nil unless each client is limited to a fraction of the node's
+	// streams.
+	usage *web.CallerUsage
+	// allowed is used to check repeatedly that the client is still authorized to watch.
+	allowed web.Authorization
 	// index is the index up to which everything has been sent.
 	index uint64
 	out   gather
@@ -57,7 +58,8 @@ var (
 	errSlowClient = errors.New("client does not read")
 )
 
-// serve owns the connection; fasthttp closes it afterwards.
+// serve runs the stream on the hijacked connection, which it owns until it returns. The connection is closed
+// afterwards.
 func (w *watchStream) serve(conn net.Conn) {
 	if !w.hub.start(w) {
 		return
@@ -89,7 +91,7 @@ func (w *watchStream) serve(conn net.Conn) {
 }
 
 // After a stream has written, or was woken by changes that it does not send, it pauses for
-// collectLeast to collectMost before it checks again. Under steady load, this means one wake-up and
+// minCollectPause to maxCollectPause before it checks again. Under steady load, this means one wake-up and
 // one system call per pause instead of one per event, and a pausing stream needs no waking. The
 // first change after an idle period is not delayed.
 //
@@ -97,9 +99,9 @@ func (w *watchStream) serve(conn net.Conn) {
 // others too. The multiple is random, so that streams that were woken together drift apart.
 // Otherwise they would all write at the same moment, and everything else would wait for them.
 const (
-	collectLeast = 20 * time.Millisecond
-	collectMost  = 30 * time.Millisecond
-	collectStep  = 5 * time.Millisecond
+	minCollectPause = 20 * time.Millisecond
+	maxCollectPause = 30 * time.Millisecond
+	collectStep     = 5 * time.Millisecond
 )
 
 // run sends events until the stream ends.
@@ -126,14 +128,14 @@ func (w *watchStream) run(ctx context.Context) error {
 				return err
 			}
 			w.index = max(w.index, index)
-			// The history may drop them.
+			// Clear the references, so that the batches can be freed once the store's change history drops them.
 			clear(batches)
 			w.batches = batches
 			if busy = changed == nil; !busy {
 				w.collect(ctx)
 			}
 		case ctx.Err() != nil:
-			// Check only now, after sending everything that was available when the stream ended.
+			// Check for cancellation only here, so that all changes that were available when ctx ended have been sent.
 			return ctx.Err()
 		case !time.Now().Before(w.due()):
 			if err := w.allowed.Check(ctx); err != nil {
@@ -152,9 +154,10 @@ func (w *watchStream) run(ctx context.Context) error {
 	}
 }
 
-// due returns when the stream must act even if nothing has changed.
+// due returns when the stream must wake up even if nothing has changed: at the next heartbeat, or earlier if the
+// client's credential expires.
 func (w *watchStream) due() time.Time {
-	if until := w.allowed.Until(); !until.IsZero() && until.Before(w.heartbeat) {
+	if until := w.allowed.ExpiresAt(); !until.IsZero() && until.Before(w.heartbeat) {
 		return until
 	}
 	return w.heartbeat
@@ -163,7 +166,7 @@ func (w *watchStream) due() time.Time {
 // collect pauses so that changes accumulate.
 func (w *watchStream) collect(ctx context.Context) {
 	now := time.Now()
-	end := now.Add(collectLeast + rand.N(collectMost-collectLeast-collectStep)).Truncate(collectStep).Add(collectStep)
+	end := now.Add(minCollectPause + rand.N(maxCollectPause-minCollectPause-collectStep)).Truncate(collectStep).Add(collectStep)
 	w.wait(ctx, nil, end.Sub(now))
 }
 
@@ -211,7 +214,7 @@ func (w *watchStream) add(batch *storage.Batch, i int, last bool) (err error) {
 	e, memo := batch.Events[i], batch.Memo(i)
 	if w.view.shortens(e) {
 		if memo = batch.ShortMemo(i); memo == nil || memo.Load() == nil {
-			if e.Document, err = w.node.Summaries.Of(e.Document); err != nil {
+			if e.Document, err = w.node.Summaries.SummaryOf(e.Document); err != nil {
 				return err
 			}
 		}
@@ -235,7 +238,7 @@ func withoutClaim(document []byte) ([]byte, error) {
 }
 
 func (w *watchStream) wants(e storage.Event) bool {
-	return w.wanted.Wants(e) && w.view.wants(e) && w.allowed.Sees(e)
+	return w.wanted.Wants(e) && w.view.wants(e) && w.allowed.MaySee(e)
 }
 
 func (w *watchStream) appendHeartbeat() {
@@ -273,7 +276,7 @@ func (w *watchStream) finish(err, cause error) {
 	var compacted *storage.CompactedError
 	switch {
 	case errors.Is(err, errSlowClient):
-		w.node.Counters.WatchCuts.Inc()
+		w.node.Counters.SlowWatchDisconnects.Inc()
 		w.node.Logger.Debug("watch stream cut", "err", err, "index", w.index)
 		return
 	case errors.Is(err, errClientGone), errors.Is(cause, errClientGone):
@@ -284,7 +287,7 @@ func (w *watchStream) finish(err, cause error) {
 		w.out.buf = append(b, "}\n\n"...)
 	default:
 		if errors.As(err, &compacted) {
-			w.node.Counters.WatchCuts.Inc()
+			w.node.Counters.SlowWatchDisconnects.Inc()
 		}
 		e := web.AsModelError(err)
 		message := e.Message
@@ -293,7 +296,7 @@ func (w *watchStream) finish(err, cause error) {
 			message = "internal error"
 		}
 		b := append(w.out.buf, "event: error\ndata: "...)
-		b = web.AppendError(b, web.Status(e.Code), message, e, err, "")
+		b = web.AppendError(b, web.HTTPStatus(e.Code), message, e, err, "")
 		w.out.buf = append(b, "\n"...)
 	}
 	// The client is leaving anyway: there is nobody to report a failure to.

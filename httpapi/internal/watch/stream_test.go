@@ -151,7 +151,7 @@ func TestWatchCollects(t *testing.T) {
 		last := began
 		writes := 0
 		for _, w := range f.conn.since(before) {
-			if late := w.at.Sub(last); late > collectMost+time.Millisecond {
+			if late := w.at.Sub(last); late > maxCollectPause+time.Millisecond {
 				t.Errorf("%s without a write", late)
 			}
 			if w.at.After(last) {
@@ -159,7 +159,7 @@ func TestWatchCollects(t *testing.T) {
 			}
 			last = w.at
 		}
-		if most := int(changes*time.Millisecond/collectLeast) + 2; writes > most || f.watcher.looks-looks > 2*most {
+		if most := int(changes*time.Millisecond/minCollectPause) + 2; writes > most || f.watcher.looks-looks > 2*most {
 			t.Errorf("%d writes and %d looks for %d changes, want at most %d", writes, f.watcher.looks-looks, changes, most)
 		}
 	})
@@ -172,16 +172,16 @@ func TestWatchWokenForNothing(t *testing.T) {
 		f := newFlow(t, storage.KindUnit)
 		heartbeats := web.DefaultConfig().WatchHeartbeat
 		began, before := time.Now(), f.watcher.looks
-		for time.Since(began) <= heartbeats+collectMost {
+		for time.Since(began) <= heartbeats+maxCollectPause {
 			f.change(storage.KindPackage)
 			pass(time.Millisecond)
 		}
-		if got, most := f.watcher.looks-before, 2*int((heartbeats+2*collectMost)/collectLeast); got > most {
+		if got, most := f.watcher.looks-before, 2*int((heartbeats+2*maxCollectPause)/minCollectPause); got > most {
 			t.Errorf("%d looks at %d changes of another kind, want at most %d", got, f.index, most)
 		}
 		writes := f.conn.since(0)
 		last := writes[len(writes)-1]
-		if late := last.at.Sub(began); len(writes) != 2 || late < heartbeats || late > heartbeats+collectMost || !strings.HasPrefix(last.text, ": heartbeat 150") {
+		if late := last.at.Sub(began); len(writes) != 2 || late < heartbeats || late > heartbeats+maxCollectPause || !strings.HasPrefix(last.text, ": heartbeat 150") {
 			t.Errorf("%d writes, the last after %s: %q, want a heartbeat after %s", len(writes), late, last.text, heartbeats)
 		}
 		f.end(0)
@@ -264,11 +264,11 @@ func TestWatchEndsWhereItSent(t *testing.T) {
 	here, there := net.Pipe()
 	t.Cleanup(func() { _, _ = here.Close(), there.Close() })
 	conn := &recordingConn{Conn: here}
-	node := &web.Node{Config: web.DefaultConfig(), Guard: identity.NewGuard(store, nil, time.Now)}
+	node := &web.Node{Config: web.DefaultConfig(), Authenticator: identity.NewAuthenticator(store, nil, time.Now)}
 	node.Config.Auth = config.AuthEnforce
 	rq := web.Request{Node: node, Ctx: &fasthttp.RequestCtx{}}
-	rq.Ctx.SetUserValue(web.CallerKey{}, &identity.Caller{Until: time.Unix(1, 0)})
-	w := &watchStream{node: node, conn: conn, watcher: watcher, index: 7, timer: time.NewTimer(time.Hour), allowed: rq.Standing()}
+	rq.Ctx.SetUserValue(web.CallerKey{}, &identity.Caller{ExpiresAt: time.Unix(1, 0)})
+	w := &watchStream{node: node, conn: conn, watcher: watcher, index: 7, timer: time.NewTimer(time.Hour), allowed: rq.Authorization()}
 	err = w.run(t.Context())
 	w.finish(err, web.ErrShutdown)
 	writes := conn.since(0)

@@ -22,7 +22,7 @@ func (hub *Hub) Watch(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	view, err := askedView(rq)
+	view, err := requestedView(rq)
 	if err != nil {
 		return err
 	}
@@ -34,33 +34,34 @@ func (hub *Hub) Watch(rq web.Request) error {
 		return nil
 	}
 	if opts.Since == 0 {
-		// "From now on" is pinned to an index that the client learns.
+		// The client wants the changes from now on. Start at this node's applied index, which the response tells the
+		// client.
 		opts.Since = rq.Node.Store.Status().AppliedIndex
 	} else if err := checkReached(rq, opts.Since); err != nil {
-		h.SetContentType(web.ContentJSON)
+		h.SetContentType(web.ContentTypeJSON)
 		return err
 	}
 	stream, err := hub.openWatch(rq, opts, view)
 	if err != nil {
-		h.SetContentType(web.ContentJSON)
+		h.SetContentType(web.ContentTypeJSON)
 		return err
 	}
 	rq.SetIndex(opts.Since)
-	h.SetContentLength(web.IdentityLength)
+	h.SetContentLength(web.ContentLengthUntilClose)
 	stream.header = bytes.Clone(h.Header())
 	web.Hijack(rq.Ctx, stream.serve)
 	return nil
 }
 
-// checkReached refuses an index that the control plane has not reached. Another node may have
-// returned the index before this node applied it, so the check uses the control plane's latest
-// index. An index that is still ahead dates from before the state was replaced. A stream from it
-// would silently skip every change until that index is reached again.
+// checkReached refuses a start index that the control plane has not reached. The client may have got the index from
+// another node before this node applied it, so the check uses the control plane's latest index. An index that is even
+// higher dates from before the state was replaced. A stream that started there would silently skip every change until
+// the log reached that index again.
 func checkReached(rq web.Request, since uint64) error {
 	if since <= rq.Node.Store.Status().AppliedIndex {
 		return nil
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	info, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, func(storage.Reader) error { return nil })
 	if err != nil || since <= info.Index {
@@ -93,7 +94,7 @@ func watchOptions(rq web.Request) (storage.WatchOptions, error) {
 // queryKinds reads ?kind=package,deployment; none means all.
 func queryKinds(rq web.Request) ([]storage.Kind, error) {
 	var kinds []storage.Kind
-	rq.Asked.Note("kind")
+	rq.KnownParameters.Add("kind")
 	for key, value := range rq.Ctx.QueryArgs().All() {
 		if string(key) != "kind" {
 			continue
@@ -129,16 +130,17 @@ func joinKinds(kinds []storage.Kind) string {
 // openWatch reserves a slot for a stream and opens the watcher in the store.
 func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
 	opts.Moves = rq.Node.IsTenant(web.CallerOf(rq.Ctx))
-	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Standing()}
+	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Authorization()}
 	if web.AuthMode(rq) == config.AuthEnforce {
-		stream.share = rq.Share
+		stream.usage = rq.Usage
 	}
 	if err := hub.reserve(stream); err != nil {
 		rq.Node.Counters.WatchRefusals.Inc()
 		return nil, err
 	}
 	if stream.allowed.Caller != nil {
-		// The stream must end when the right is revoked, even if nothing else changes.
+		// Also watch the access records, so that the stream wakes up and ends when the client's permission is revoked,
+		// even if nothing else changes.
 		if len(opts.Kinds) == 0 {
 			opts.Kinds = watchKinds
 		}
@@ -146,7 +148,7 @@ func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchV
 	}
 	watcher, err := rq.Node.Store.Watch(rq.Node.Closing, opts)
 	if err == nil {
-		// The right may have been revoked before the stream could see that.
+		// Check the client's permission again: it may have been revoked before the watcher was opened.
 		if err = stream.allowed.Check(rq.Node.Closing); err != nil {
 			watcher.Close()
 		}

@@ -7,21 +7,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// FlushBytes is how much is collected before it is written. A client has WatchWriteTimeout to read
-// that much.
+// FlushBytes is how many bytes a stream buffers before it writes them. A client has WatchWriteTimeout to read that
+// much.
 const FlushBytes = 64 << 10
 
-// keptBuffer is the size of the buffer that a stream keeps between writes.
-const keptBuffer = 4 << 10
+// maxKeptBufferBytes is the capacity of the largest buffer that a stream keeps between writes.
+const maxKeptBufferBytes = 4 << 10
 
 // gather collects the data for one write of a stream: its own bytes, and references to bytes that
 // it shares with other streams.
 type gather struct {
-	// buf holds the stream's own bytes. The bytes from sealed on are not in pieces yet.
+	// buf holds the stream's own bytes. buf[sealed:] has not been added to pieces yet.
 	buf    []byte
 	sealed int
-	// pieces holds the data to write before them, and pieceBytes is its size. A piece of buf stays
-	// valid when buf is reallocated.
+	// pieces holds the slices to write before buf[sealed:], and pieceBytes is their total size. A piece that points
+	// into buf stays valid when buf is reallocated.
 	pieces     [][]byte
 	pieceBytes int
 	// rest is what is left of pieces during a write.
@@ -68,7 +68,7 @@ func (g *gather) writeTo(conn net.Conn) error {
 	err := conns.WriteBuffers(conn, &g.rest)
 	clear(g.pieces)
 	g.pieces, g.pieceBytes, g.rest = g.pieces[:0], 0, nil
-	if cap(g.buf) > keptBuffer {
+	if cap(g.buf) > maxKeptBufferBytes {
 		g.buf = nil
 	}
 	g.buf, g.sealed = g.buf[:0], 0

@@ -62,10 +62,11 @@ func appendTag(dst []byte, version uint64) []byte {
 	return append(strconv.AppendUint(append(dst, '"'), version, 10), '"')
 }
 
-// AnswerJSON sets a JSON body that the response may keep.
+// AnswerJSON responds with a status and a body that is already JSON. The body is not copied, so the caller must not
+// modify it afterwards.
 func (rq Request) AnswerJSON(status int, body []byte) error {
 	rq.Ctx.SetStatusCode(status)
-	rq.Ctx.SetContentType(ContentJSON)
+	rq.Ctx.SetContentType(ContentTypeJSON)
 	rq.Ctx.Response.SetBodyRaw(body)
 	return nil
 }

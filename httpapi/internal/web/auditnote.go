@@ -16,8 +16,8 @@ import (
 // anonymous is the principal of a request without credentials.
 const anonymous = "anonymous"
 
-// Sender returns the caller's principal and the id of the caller's credential.
-func Sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
+// PrincipalAndCredential returns the caller's principal and the id of the caller's credential.
+func PrincipalAndCredential(ctx *fasthttp.RequestCtx) (principal, credential string) {
 	who := IdentityOf(ctx)
 	if who.Principal == "" {
 		return anonymous, ""
@@ -25,11 +25,11 @@ func Sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
 	return who.Principal, who.Credential
 }
 
-// Record builds the audit record of a request. From the request's content it takes only the
+// AuditRecord builds the audit record of a request. From the request's content it takes only the
 // operation and the names of the object and the cluster, because the rest may contain secrets.
-func (rq Request) Record(r *ServedRoute, event audit.Event) audit.Record {
+func (rq Request) AuditRecord(r *ServedRoute, event audit.Event) audit.Record {
 	record := audit.Record{Event: event, RequestID: rq.ID(), TraceID: rq.Span.TraceID(), Route: r.Name, Name: rq.auditedName(r)}
-	record.Principal, record.Credential = Sender(rq.Ctx)
+	record.Principal, record.Credential = PrincipalAndCredential(rq.Ctx)
 	record.Cluster, record.DryRun = clusterInAudit(rq, r, event), isDryRun(rq, r)
 	if r.Resource == access.Kubernetes {
 		record.Name = fmt.Sprintf("%s %.2000s", rq.Ctx.Method(), rq.KubernetesPath())
@@ -40,13 +40,14 @@ func (rq Request) Record(r *ServedRoute, event audit.Event) audit.Record {
 	return record
 }
 
-// AuditedName is the key under which a request keeps the name of what it changes.
-type AuditedName struct{}
+// AuditNameKey is the key under which a request keeps the name of what it changes.
+type AuditNameKey struct{}
 
-// IsAbout sets the object name for the audit record. "" means the name in the path.
-func (rq Request) IsAbout(name string) {
+// SetAuditName sets the name of the changed object for the audit record. An empty name is ignored; by default the
+// record has the name in the request's path.
+func (rq Request) SetAuditName(name string) {
 	if rq.Node.Audit != nil && name != "" {
-		rq.Ctx.SetUserValue(AuditedName{}, name)
+		rq.Ctx.SetUserValue(AuditNameKey{}, name)
 	}
 }
 
@@ -56,14 +57,16 @@ type (
 	auditedDryRun  struct{}
 )
 
-// ActsOn sets the cluster for the audit record. "" changes nothing.
-func (rq Request) ActsOn(cluster string) {
+// SetAuditCluster sets the cluster for the audit record. An empty name is ignored.
+func (rq Request) SetAuditCluster(cluster string) {
 	if rq.Node.Audit != nil && cluster != "" {
 		rq.Ctx.SetUserValue(auditedCluster{}, cluster)
 	}
 }
 
-// clusterInAudit trusts the query only if no handler has run, because a handler may ignore it and act on all clusters.
+// clusterInAudit returns the cluster for a request's audit record: the one that the handler set, or else the one in the
+// path. It uses ?cluster= only if no handler has run, because a handler may ignore that parameter and act on all
+// clusters.
 func clusterInAudit(rq Request, r *ServedRoute, event audit.Event) string {
 	cluster, _ := rq.Ctx.UserValue(auditedCluster{}).(string)
 	switch {
@@ -76,8 +79,8 @@ func clusterInAudit(rq Request, r *ServedRoute, event audit.Event) string {
 	return cluster
 }
 
-// NoteDryRun tells the audit record whether the body asks for a dry run.
-func NoteDryRun(rq Request, dryRun bool) { rq.Ctx.SetUserValue(auditedDryRun{}, dryRun) }
+// SetAuditDryRun tells the audit record whether the body asks for a dry run.
+func SetAuditDryRun(rq Request, dryRun bool) { rq.Ctx.SetUserValue(auditedDryRun{}, dryRun) }
 
 func isDryRun(rq Request, r *ServedRoute) bool {
 	dryRun, _ := rq.Ctx.UserValue(auditedDryRun{}).(bool)
@@ -87,14 +90,15 @@ func isDryRun(rq Request, r *ServedRoute) bool {
 	return dryRun
 }
 
-// AuditedDocuments is the key under which a request keeps the values for audit.Record.Documents.
-type AuditedDocuments struct{}
+// AuditDocumentsKey is the key under which a request keeps the values for audit.Record.Documents.
+type AuditDocumentsKey struct{}
 
-// noteStored remembers the documents that a command has stored, or may have.
+// noteStored adds the documents that a command stores to the request's audit record. It is also called if the outcome
+// of the command is unknown.
 func (rq Request) noteStored(command storage.Command) {
 	if rq.Node.Audit != nil {
-		stored, _ := rq.Ctx.UserValue(AuditedDocuments{}).([]string)
-		rq.Ctx.SetUserValue(AuditedDocuments{}, appendStored(stored, command))
+		stored, _ := rq.Ctx.UserValue(AuditDocumentsKey{}).([]string)
+		rq.Ctx.SetUserValue(AuditDocumentsKey{}, appendStored(stored, command))
 	}
 }
 
@@ -103,7 +107,7 @@ func appendStored(stored []string, command storage.Command) []string {
 	case storage.PutPackage:
 		return append(stored, "package/"+c.Name)
 	case storage.PutDeployment, storage.TakeOver:
-		return append(stored, "deployment/"+NameOf(c))
+		return append(stored, "deployment/"+DocumentNameOf(c))
 	case storage.PutCluster:
 		return append(stored, "cluster/"+c.Name)
 	case storage.UpdateRuntimeState:
@@ -116,15 +120,15 @@ func appendStored(stored []string, command storage.Command) []string {
 	return stored
 }
 
-// AuditedObjects is the key under which a request keeps how many objects it has sent or written.
-type AuditedObjects struct{}
+// AuditObjectCountKey is the key under which a request keeps how many objects it has sent or written.
+type AuditObjectCountKey struct{}
 
-// CountObjects sets the number of objects for the audit record.
-func (rq Request) CountObjects(count int) { rq.Ctx.SetUserValue(AuditedObjects{}, count) }
+// SetAuditObjectCount sets the number of objects for the audit record.
+func (rq Request) SetAuditObjectCount(count int) { rq.Ctx.SetUserValue(AuditObjectCountKey{}, count) }
 
 // auditedName returns the name of the object that a request changed, or else the name in its path.
 func (rq Request) auditedName(r *ServedRoute) string {
-	if name, ok := rq.Ctx.UserValue(AuditedName{}).(string); ok {
+	if name, ok := rq.Ctx.UserValue(AuditNameKey{}).(string); ok {
 		return name
 	}
 	_, parameter, ok := bytes.Cut([]byte(r.Path), []byte("{"))
@@ -139,8 +143,8 @@ func (rq Request) auditedName(r *ServedRoute) string {
 	return name
 }
 
-// NameOf returns the name of the document that a client's command changes.
-func NameOf(command storage.Command) string {
+// DocumentNameOf returns the name of the document that a client's command changes.
+func DocumentNameOf(command storage.Command) string {
 	switch c := command.(type) {
 	case storage.PutPackage:
 		return c.Name
@@ -170,7 +174,7 @@ func NameOf(command storage.Command) string {
 		}
 	case storage.Together:
 		if len(c.Commands) > 0 {
-			return NameOf(c.Commands[0])
+			return DocumentNameOf(c.Commands[0])
 		}
 	}
 	return ""
@@ -180,13 +184,13 @@ func NameOf(command storage.Command) string {
 func nameOfAccess(r storage.AccessRecord) string {
 	if storage.IsGrantRecord(r.Key) {
 		if g, err := model.ParseGrant(r.Document); err == nil {
-			return GrantInWords(g)
+			return FormatGrant(g)
 		}
 	}
 	_, name, _ := strings.Cut(r.Key, "/")
 	return name
 }
 
-// GrantInWords formats a grant as the arguments of `oprc-pm access grant`. Once a grant is deleted,
+// FormatGrant formats a grant as the arguments of `oprc-pm access grant`. Once a grant is deleted,
 // its id means nothing to a reader of the audit log.
-func GrantInWords(g model.Grant) string { return string(g.Role) + " " + g.Subject() + " " + g.Project }
+func FormatGrant(g model.Grant) string { return string(g.Role) + " " + g.Subject() + " " + g.Project }

@@ -5,7 +5,8 @@ import "github.com/oprc/oprc-pm/internal/config"
 // localKey marks a request that auth.mode auto admits because it comes from this machine.
 type localKey struct{}
 
-// AdmitAsLocal puts the request under off, if the node's mode is auto.
+// AdmitAsLocal marks a request as coming from this machine. If auth.mode is auto, the request is then handled as if the
+// mode were off.
 func AdmitAsLocal(rq Request) { rq.Ctx.SetUserValue(localKey{}, true) }
 
 // AuthMode returns the mode that applies to the request: off, observe or enforce. Handlers must use

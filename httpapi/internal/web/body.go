@@ -20,11 +20,12 @@ const (
 	maxWarningBytes = 96
 )
 
-// DecodeBody decodes and validates the body according to its content type. A misspelt field is a
-// mistake. Other unknown fields are accepted with a warning, unless ?strict=true.
+// DecodeBody decodes and validates the body according to its content type. A field that looks like a misspelling of a
+// known field is refused, unless ?allow= permits it. Other unknown fields are accepted with a warning, unless
+// ?strict=true.
 //
-// If a document has values that no cluster can run, DecodeBody returns both the document and the
-// error, see allowStored.
+// If a document has values that no cluster can run, DecodeBody returns both the document and the error, so that the
+// caller can still accept it (see allowStored in package documents).
 func DecodeBody[T any](rq Request, decode func([]byte, model.Format) (T, []string, error)) (T, error) {
 	var none T
 	format, err := rq.BodyFormat()
@@ -39,11 +40,11 @@ func DecodeBody[T any](rq Request, decode func([]byte, model.Format) (T, []strin
 	if len(bytes.TrimSpace(body)) == 0 {
 		return none, InvalidField("body", "a body is required")
 	}
-	turn, err := rq.AwaitTurn(format)
+	turn, err := rq.AcquireDecodeSlot(format)
 	if err != nil {
 		return none, err
 	}
-	defer turn.End()
+	defer turn.Release()
 	doc, unknown, err := decode(body, format)
 	if err != nil && model.Unrunnable(err) == nil {
 		return none, err
@@ -55,7 +56,7 @@ func DecodeBody[T any](rq Request, decode func([]byte, model.Format) (T, []strin
 		}
 		return none, model.Invalid(problems)
 	}
-	if refused := Allowed(rq).Refuse(model.CodeInvalid, manifest.Misspelt(manifest.UnknownFieldsOf[T](unknown))...); refused != nil {
+	if refused := AllowedMistakes(rq).Refuse(model.CodeInvalid, manifest.MisspelledFields(manifest.UnknownFieldsOf[T](unknown))...); refused != nil {
 		return none, refused
 	}
 	rq.WarnUnknown("field", unknown, model.FieldHint[T])
@@ -71,7 +72,7 @@ func (rq Request) BodyFormat() (model.Format, error) {
 	if encoding := header.ContentEncoding(); len(encoding) > 0 && string(encoding) != "identity" {
 		return model.JSON, model.Errorf(CodeUnsupportedMediaType, "header Content-Encoding: %s is not supported", Printable(encoding))
 	}
-	if string(header.ContentType()) == ContentJSON && bytes.HasPrefix(rq.Ctx.PostBody(), []byte("{")) {
+	if string(header.ContentType()) == ContentTypeJSON && bytes.HasPrefix(rq.Ctx.PostBody(), []byte("{")) {
 		return model.JSON, nil // the common case, without a copy
 	}
 	full := string(header.ContentType())
@@ -98,8 +99,8 @@ func (rq Request) BodyFormat() (model.Format, error) {
 		"header Content-Type: %s is not supported; send application/json or application/yaml", Printable([]byte(full)))
 }
 
-// WarnUnknown adds Warning headers for the parts of a request that have no effect. suggest appends
-// what was probably meant to each warning.
+// WarnUnknown adds a Warning header for each unknown field or query parameter of a request; what says which of the two
+// they are. suggest returns a hint at the name that was probably meant, which is appended to the warning.
 func (rq Request) WarnUnknown(what string, unknown []string, suggest func(name string) string) {
 	for i, path := range unknown {
 		if i == MaxWarnings {
@@ -110,26 +111,26 @@ func (rq Request) WarnUnknown(what string, unknown []string, suggest func(name s
 	}
 }
 
-// WarnFunctions warns about mistakes in a document's use of functions.
-func (rq Request) WarnFunctions(m model.Manifest) {
-	var functions manifest.Functions
+// WarnFunctionMistakes warns about mistakes in a document's use of functions.
+func (rq Request) WarnFunctionMistakes(m model.Manifest) {
+	var functions manifest.FunctionChecker
 	functions.Add(m)
 	rq.warnMistakes(functions.Problems())
 }
 
-// WarnNamed warns about functions that a deployment names but its package doesn't define. This node
+// WarnUndefinedFunctions warns about functions that a deployment names but its package doesn't define. This node
 // has the package by now, because the deployment was stored or planned.
-func (rq Request) WarnNamed(d model.Deployment) {
+func (rq Request) WarnUndefinedFunctions(d model.Deployment) {
 	if len(d.Functions) == 0 && len(d.EnvOverrides) == 0 {
 		return
 	}
-	var functions manifest.Functions
+	var functions manifest.FunctionChecker
 	functions.Add(model.Manifest{Deployments: []model.Deployment{d}})
-	// On an error, only the warning is lost.
-	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	// An error of the read is ignored, because it only costs the client a warning.
+	_, _ = rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		part, err := storage.DecodePackageFor(r, &d)
-		if part != nil && functions.Misses(part) { // the warning lists functions of the whole package
-			rq.warnMistakes(functions.StoredProblems(context.Background(), StoredIn{r}))
+		if part != nil && functions.HasProblemsWith(part) { // the warning lists functions of the whole package
+			rq.warnMistakes(functions.StoredProblems(context.Background(), StoredDocuments{r}))
 		}
 		return err
 	})
@@ -157,8 +158,8 @@ func (rq Request) WarnIneffective(texts []string) {
 // ASCII.
 type warningsKey struct{}
 
-// WithWarnings copies the Warning headers set so far into the response, which is a JSON object. Few
-// programs read headers.
+// WithWarnings adds the request's warnings to answer, which must be a JSON object, as the member "warnings". They are
+// also sent as Warning headers, but few programs read headers.
 func (rq Request) WithWarnings(answer []byte) []byte {
 	warnings, _ := rq.Ctx.UserValue(warningsKey{}).([]string)
 	for _, name := range rq.UnknownParameters() {
@@ -169,12 +170,12 @@ func (rq Request) WithWarnings(answer []byte) []byte {
 	}
 	answer = append(answer[:bytes.LastIndexByte(answer, '}')], `,"warnings":[`...)
 	for _, text := range warnings {
-		answer = append(AppendText(answer, strings.ToValidUTF8(text, ""), false), ',')
+		answer = append(AppendJSONString(answer, strings.ToValidUTF8(text, ""), false), ',')
 	}
 	return append(answer[:len(answer)-1], "]}\n"...)
 }
 
-// Warn reports a part of the request that is ignored.
+// Warn adds a warning to the response, to tell the client that a part of its request is ignored.
 func (rq Request) Warn(text string) {
 	before, _ := rq.Ctx.UserValue(warningsKey{}).([]string)
 	rq.Ctx.SetUserValue(warningsKey{}, append(before, text))
@@ -191,21 +192,21 @@ func HeaderSafe(text string) string {
 	}, text)
 }
 
-// RequireName checks that the name in the document matches the name in the path.
-func RequireName(field, inBody, inPath string) error {
+// RequireMatchingName checks that the name in the document matches the name in the path.
+func RequireMatchingName(field, inBody, inPath string) error {
 	if inBody == inPath {
 		return nil
 	}
 	return InvalidField(field, "is %q, but the path names %q", inBody, inPath)
 }
 
-// SmallBody reads an optional JSON object into v, and rejects unknown members.
-func (rq Request) SmallBody(v any) error {
-	turn, err := rq.AwaitTurn(model.JSON)
+// DecodeOptionalBody reads an optional JSON object into v, and rejects unknown members.
+func (rq Request) DecodeOptionalBody(v any) error {
+	turn, err := rq.AcquireDecodeSlot(model.JSON)
 	if err != nil {
 		return err
 	}
-	defer turn.End()
+	defer turn.Release()
 	body, err := model.Text(rq.Ctx.PostBody())
 	if err != nil {
 		return err

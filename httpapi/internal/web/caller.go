@@ -18,8 +18,8 @@ type Identity struct {
 	Role model.Role
 }
 
-// IdentityOf returns the caller of the request in ctx. It is valid from admission until the
-// response is sent. With auth.mode off, only callers on the node's socket are known.
+// IdentityOf returns the caller of the request in ctx. It is valid from the request's authentication until the response
+// is sent. With auth.mode off, only callers on the node's Unix socket are known.
 func IdentityOf(ctx *fasthttp.RequestCtx) Identity {
 	c := CallerOf(ctx)
 	if c == nil {

@@ -17,8 +17,8 @@ import (
 // claims. The zero address means a caller on a Unix socket.
 func (n *Node) ClientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	from := PeerAddr(ctx)
-	trusted := *n.Proxies.Load()
-	if !IsTrusted(trusted, from) {
+	trusted := *n.TrustedProxies.Load()
+	if !IsTrustedProxy(trusted, from) {
 		return from
 	}
 	entries := strings.Split(forwardedFor(ctx), ",")
@@ -27,14 +27,14 @@ func (n *Node) ClientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 		if !ok {
 			break // the proxy gave no valid address, so it is the last known hop
 		}
-		if from = addr; !IsTrusted(trusted, addr) {
+		if from = addr; !IsTrustedProxy(trusted, addr) {
 			break
 		}
 	}
 	return from
 }
 
-// forwardedFor joins the header's lines, in the order received, into one list.
+// forwardedFor joins all X-Forwarded-For headers, in the order received, into one comma-separated list.
 func forwardedFor(ctx *fasthttp.RequestCtx) string {
 	lines := ctx.Request.Header.PeekAll(string(HeaderForwardedFor))
 	if len(lines) == 1 {
@@ -47,7 +47,7 @@ func forwardedFor(ctx *fasthttp.RequestCtx) string {
 	return strings.Join(texts, ",")
 }
 
-// parseForwarded parses one entry: an address, with a port if the proxy adds one.
+// parseForwarded parses one entry of X-Forwarded-For: an address, with a port if the proxy adds one.
 func parseForwarded(entry string) (netip.Addr, bool) {
 	entry = strings.TrimSpace(entry)
 	if addr, err := netip.ParseAddr(strings.Trim(entry, "[]")); err == nil {
@@ -65,8 +65,8 @@ func PeerAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	return netip.Addr{}
 }
 
-// IsTrusted reports whether an address is that of a trusted proxy.
-func IsTrusted(proxies []netip.Prefix, addr netip.Addr) bool {
+// IsTrustedProxy reports whether an address is that of a trusted proxy.
+func IsTrustedProxy(proxies []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
@@ -78,5 +78,5 @@ func (n *Node) TrustProxies(networks []string) {
 			trusted = append(trusted, network)
 		}
 	}
-	n.Proxies.Store(&trusted)
+	n.TrustedProxies.Store(&trusted)
 }

@@ -12,14 +12,14 @@ import (
 // HeaderTraceParent is the W3C trace context: VERSION-TRACE-SPAN-FLAGS.
 const HeaderTraceParent = "Traceparent"
 
-// commandOrigin returns a command's origin: the request and its caller, if the change records them,
-// and the version of the access rights that allowed it. Puts of packages and runtime states record
-// no request, and must not pay for this.
+// commandOrigin returns the origin that is sent with a command: the caller, the access index at which the caller's
+// rights were checked, the request id and the trace context. Puts of packages and runtime states do not record the
+// request id, so they skip the cost of filling it in.
 func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 	if caller := CallerOf(rq.Ctx); caller != nil {
 		from.By = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
 		if AuthMode(rq) == config.AuthEnforce {
-			from.AccessIndex = caller.Index
+			from.AccessIndex = caller.AccessIndex
 		}
 	}
 	if rq.Span != nil {
@@ -33,27 +33,28 @@ func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 	from.RequestID = rq.ID()
 	if rq.Span == nil {
 		// Pass on unsampled traces too: a CRM that gets no trace context starts its own trace.
-		from.TraceParent = tracing.PassOn(string(rq.Ctx.Request.Header.Peek(HeaderTraceParent)))
+		from.TraceParent = tracing.SanitizeTraceParent(string(rq.Ctx.Request.Header.Peek(HeaderTraceParent)))
 	}
 	return from
 }
 
-// allowedAnew rechecks the caller's rights after any rights have changed since seen. It returns the
-// version of the access rights that it checked against.
-func (rq Request) allowedAnew(ctx context.Context, seen uint64) (uint64, error) {
-	caller, err := rq.Node.Guard.Current(ctx, CallerOf(rq.Ctx))
+// reauthorize checks the caller's rights again after the access rights have changed. seen is the access index (the log
+// index of the last change of rights) of the previous check. It returns the new access index, or an error if this node
+// has not applied the change yet.
+func (rq Request) reauthorize(ctx context.Context, seen uint64) (uint64, error) {
+	caller, err := rq.Node.Authenticator.Recheck(ctx, CallerOf(rq.Ctx))
 	if err != nil {
 		return 0, rq.recheckFailed(err)
 	}
-	if err := rq.May(caller, rq.Route); err != nil {
-		rq.Node.Counters.Refusals[WhyNoRight].Inc()
+	if err := rq.Authorize(caller, rq.Route); err != nil {
+		rq.Node.Counters.Refusals[RefusalNoPermission].Inc()
 		return 0, err
 	}
-	if caller.Index <= seen {
+	if caller.AccessIndex <= seen {
 		return 0, model.Errorf(model.CodeUnavailable, "this node does not have the latest access rights yet; nothing was changed: try again")
 	}
 	rq.Ctx.SetUserValue(CallerKey{}, caller)
-	return caller.Index, nil
+	return caller.AccessIndex, nil
 }
 
 // traceCommand records in a request's span what the request changes.
@@ -67,5 +68,5 @@ func (rq Request) traceCommand(command storage.Command) {
 	case storage.UpdateRuntimeState, storage.Barrier:
 		return
 	}
-	rq.Span.Text(name, NameOf(command))
+	rq.Span.SetString(name, DocumentNameOf(command))
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// compressFrom is the size from which a list is compressed for clients that accept compression.
+// minCompressBytes is the size from which a list is compressed for clients that accept compression.
 // Smaller lists fit in a few packets anyway.
-const compressFrom = 16 << 10
+const minCompressBytes = 16 << 10
 
-// packers pools gzip writers, which are expensive to create.
-var packers = sync.Pool{New: func() any {
+// gzipWriters pools gzip writers, which are expensive to create.
+var gzipWriters = sync.Pool{New: func() any {
 	packer, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 	return packer
 }}
 
-// takesPacked reports whether the response may be compressed, and if so sets Content-Encoding.
-func takesPacked(ctx *fasthttp.RequestCtx) bool {
+// negotiateGzip reports whether the response may be compressed, and if so sets Content-Encoding.
+func negotiateGzip(ctx *fasthttp.RequestCtx) bool {
 	if !ctx.IsGet() || !ctx.Request.Header.HasAcceptEncoding("gzip") {
 		return false
 	}
@@ -30,58 +30,58 @@ func takesPacked(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-// Shrink compresses a large response. Documents with an ETag stay uncompressed, because the ETag
-// describes their exact bytes. Streams are compressed as they are written, see packed.
-func Shrink(ctx *fasthttp.RequestCtx) {
+// CompressResponse compresses a large JSON response with gzip. Documents with an ETag stay uncompressed, because the
+// ETag describes their exact bytes. Streams are compressed as they are written, see compressStream.
+func CompressResponse(ctx *fasthttp.RequestCtx) {
 	r := &ctx.Response
-	if r.IsBodyStream() || len(r.Body()) < compressFrom {
+	if r.IsBodyStream() || len(r.Body()) < minCompressBytes {
 		return
 	}
-	if len(r.Header.PeekBytes(HeaderETag)) > 0 || string(r.Header.ContentType()) != ContentJSON || !takesPacked(ctx) {
+	if len(r.Header.PeekBytes(HeaderETag)) > 0 || string(r.Header.ContentType()) != ContentTypeJSON || !negotiateGzip(ctx) {
 		return
 	}
 	var out bytes.Buffer
-	packer := packers.Get().(*gzip.Writer)
-	defer packers.Put(packer)
+	packer := gzipWriters.Get().(*gzip.Writer)
+	defer gzipWriters.Put(packer)
 	packer.Reset(&out)
 	_, _ = packer.Write(r.Body()) // into memory
 	_ = packer.Close()
 	r.SetBodyRaw(out.Bytes())
 }
 
-// packed compresses a body for clients that accept compression. The library could do that too, but
+// compressStream wraps a streamed body in gzip, if the client accepts that. fasthttp could compress the body too, but
 // it would make a truncated body look complete.
-func (rq Request) packed(body io.ReadCloser) io.ReadCloser {
-	if !takesPacked(rq.Ctx) {
+func (rq Request) compressStream(body io.ReadCloser) io.ReadCloser {
+	if !negotiateGzip(rq.Ctx) {
 		return body
 	}
-	p := &packedStream{ReadCloser: body, piece: make([]byte, 32<<10), packer: packers.Get().(*gzip.Writer)}
-	p.packer.Reset(&p.ready)
+	p := &gzipStream{ReadCloser: body, piece: make([]byte, 32<<10), compressor: gzipWriters.Get().(*gzip.Writer)}
+	p.compressor.Reset(&p.ready)
 	return p
 }
 
-// packedStream is a stream in compressed form.
-type packedStream struct {
+// gzipStream compresses a stream with gzip while it is read.
+type gzipStream struct {
 	io.ReadCloser
-	packer *gzip.Writer
-	piece  []byte
+	compressor *gzip.Writer
+	piece      []byte
 	// ready holds the compressed bytes that have not been read yet.
 	ready bytes.Buffer
 	ended bool
 }
 
 // Read implements io.Reader.
-func (p *packedStream) Read(into []byte) (int, error) {
+func (p *gzipStream) Read(into []byte) (int, error) {
 	for p.ready.Len() == 0 {
 		if p.ended {
 			return 0, io.EOF
 		}
 		n, err := p.ReadCloser.Read(p.piece)
-		if _, werr := p.packer.Write(p.piece[:n]); werr != nil {
+		if _, werr := p.compressor.Write(p.piece[:n]); werr != nil {
 			return 0, werr
 		}
 		if errors.Is(err, io.EOF) {
-			p.ended, err = true, p.packer.Close()
+			p.ended, err = true, p.compressor.Close()
 		}
 		if err != nil {
 			return 0, err
@@ -91,10 +91,10 @@ func (p *packedStream) Read(into []byte) (int, error) {
 }
 
 // Close implements io.Closer.
-func (p *packedStream) Close() error {
-	if p.packer != nil {
-		packers.Put(p.packer)
-		p.packer = nil
+func (p *gzipStream) Close() error {
+	if p.compressor != nil {
+		gzipWriters.Put(p.compressor)
+		p.compressor = nil
 	}
 	return p.ReadCloser.Close()
 }

@@ -32,19 +32,19 @@ type Config struct {
 	// embedded in a package.
 	ApplyDeployments bool
 
-	// Linger is how long an idle connection stays open for another request while the server shuts
+	// ShutdownLinger is how long an idle connection stays open for another request while the server shuts
 	// down.
-	Linger time.Duration
-	// MaxWait caps ?wait=.
+	ShutdownLinger time.Duration
+	// MaxWait is the longest time that a request may wait for a change with ?wait=.
 	MaxWait time.Duration
 	// MaxWaiters is how many requests may wait with ?wait= at once. Further requests get the
 	// current state immediately. It is less than MaxInFlight, so that waiting clients cannot occupy
 	// every slot.
 	MaxWaiters int
-	// DefaultPage is how many items a list without ?limit returns; 0 means all.
-	DefaultPage int
-	// MaxPage caps ?limit=.
-	MaxPage int
+	// DefaultPageSize is how many items a list without ?limit returns; 0 means all.
+	DefaultPageSize int
+	// MaxPageSize is the largest number of items that a client gets with ?limit=.
+	MaxPageSize int
 	// ListChunkBytes is how much of a list is held in memory at once. A list
 	// that fits is a consistent view of one index; a longer one is read and sent
 	// chunk by chunk.
@@ -66,11 +66,11 @@ func DefaultConfig() Config {
 		MaxRestoreBytes:   settings.Backup.MaxRestoreBytes,
 		DeleteCascade:     settings.Packages.DeleteCascade,
 		ApplyDeployments:  settings.Packages.ApplyDeployments,
-		Linger:            100 * time.Millisecond,
+		ShutdownLinger:    100 * time.Millisecond,
 		MaxWait:           5 * time.Minute,
 		MaxWaiters:        512,
-		DefaultPage:       0,
-		MaxPage:           1000,
+		DefaultPageSize:   0,
+		MaxPageSize:       1000,
 		ListChunkBytes:    4 << 20,
 		WatchHeartbeat:    15 * time.Second,
 		WatchWriteTimeout: 10 * time.Second,
@@ -87,8 +87,8 @@ func (c Config) Validate() error {
 	}
 	check(c.MaxWait > 0, "max_wait", "positive")
 	check(c.MaxWaiters >= 0 && c.MaxWaiters < c.MaxInFlight, "max_waiters", "at least 0 and below max_in_flight")
-	check(c.MaxPage >= 1, "max_page", "positive")
-	check(c.DefaultPage >= 0 && c.DefaultPage <= c.MaxPage, "default_page", "at least 0 and at most max_page")
+	check(c.MaxPageSize >= 1, "max_page", "positive")
+	check(c.DefaultPageSize >= 0 && c.DefaultPageSize <= c.MaxPageSize, "default_page", "at least 0 and at most max_page")
 	check(c.ListChunkBytes >= 1, "list_chunk_bytes", "positive")
 	check(c.WatchHeartbeat > 0, "watch_heartbeat", "positive")
 	check(c.WatchWriteTimeout > 0, "watch_write_timeout", "positive")

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// The platform's command line has no option for a token, but sends the user and the password of its
-// URL as Basic authorization. So a token may be that password. No response asks for Basic, because
-// a browser would keep the password and send it by itself.
+// The platform's CLI has no option for a token, but it sends the user and the password in its server URL as Basic
+// authorization. So we accept a token as the Basic password. No response asks for Basic authorization, because a
+// browser would then remember the password and send it automatically.
 
 // SplitAuthorization returns the token in the value of an Authorization header, and whether the
 // scheme is Basic. The token is nil for other schemes, and for a password that is not meant as a
@@ -32,16 +32,17 @@ func SplitAuthorization(value []byte) (token []byte, basic bool) {
 	if len(password) == 0 {
 		password = user // https://TOKEN@host
 	}
-	if err != nil || !identity.Resembles(string(password)) {
+	if err != nil || !identity.LooksLikeToken(string(password)) {
 		return nil, true
 	}
 	return password, true
 }
 
-// ShownToken returns the token in the Authorization header, and whether that header decides who the
-// caller is. If it does not, a cookie or a certificate may. A browser adds a Basic password to the
-// requests of any page, so from a browser it counts only where a cookie would.
-func (rq Request) ShownToken() (token []byte, decides bool) {
+// PresentedToken returns the token in the Authorization header, and whether that header decides who the caller is. If
+// it does not, a cookie or a client certificate may identify the caller. A browser adds a remembered Basic password to
+// requests from any page. So, like a cookie, a browser's Basic password counts only if one of our own pages sent the
+// request.
+func (rq Request) PresentedToken() (token []byte, decides bool) {
 	h := &rq.Ctx.Request.Header
 	value := h.Peek(fasthttp.HeaderAuthorization)
 	token, basic := SplitAuthorization(value)
@@ -54,9 +55,10 @@ func (rq Request) ShownToken() (token []byte, decides bool) {
 
 // The cookies of a sign-in.
 const (
-	// Browsers accept cookies with this prefix only over HTTPS, and only from this exact host.
-	LoginCookie   = "__Host-oprc"
-	AttemptCookie = "__Host-oprc-attempt"
+	// LoginCookie holds the token of a signed-in user, and LoginAttemptCookie holds the state of a sign-in that is in
+	// progress. Browsers accept cookies with the prefix __Host- only over HTTPS, and only from this exact host.
+	LoginCookie        = "__Host-oprc"
+	LoginAttemptCookie = "__Host-oprc-attempt"
 	// WarningCookie carries a sign-in warning to the console, whose script reads it.
 	WarningCookie = "__Host-oprc-warning"
 )
@@ -77,9 +79,9 @@ func (rq Request) SetCookie(name, value string, lifetime time.Duration, site fas
 	rq.Ctx.Response.Header.SetCookie(cookie)
 }
 
-// ShownCookie returns the token in the browser's cookie if the request comes from a console page,
+// PresentedCookie returns the token in the browser's cookie if the request comes from a console page,
 // and otherwise nil.
-func (rq Request) ShownCookie() []byte {
+func (rq Request) PresentedCookie() []byte {
 	if token := rq.Ctx.Request.Header.Cookie(LoginCookie); len(token) > 0 && rq.isFromOwnPage() {
 		return token
 	}
@@ -93,18 +95,18 @@ func (rq Request) isFromOwnPage() bool {
 		return string(site) == "same-origin"
 	}
 	from, ok := config.ParseOrigin(string(h.PeekBytes(HeaderOrigin)))
-	return ok && rq.ReachedAs(from)
+	return ok && rq.WasSentTo(from)
 }
 
-// HasCookie reports whether the cookie is the request's credential.
-func (rq Request) HasCookie() bool {
-	_, decides := rq.ShownToken()
-	return !decides && rq.ShownCookie() != nil
+// UsesCookieAuth reports whether the cookie is the request's credential.
+func (rq Request) UsesCookieAuth() bool {
+	_, decides := rq.PresentedToken()
+	return !decides && rq.PresentedCookie() != nil
 }
 
 // dropCookie deletes the cookie of a token that is no longer valid.
 func (rq Request) dropCookie() {
-	if rq.HasCookie() {
+	if rq.UsesCookieAuth() {
 		rq.SetCookie(LoginCookie, "", 0, fasthttp.CookieSameSiteStrictMode)
 	}
 }

@@ -66,6 +66,6 @@ func (c *DeadlineContext) Err() error {
 	return nil
 }
 
-// Value materializes the context, so that the context package finds its own
-// cancel machinery in it and derives contexts without a goroutine.
+// Value implements context.Context. It creates the inner context, so that the context package finds one of its own
+// cancelable contexts there, and can derive child contexts without starting a goroutine.
 func (c *DeadlineContext) Value(key any) any { return c.materialize().Value(key) }

@@ -9,29 +9,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Decoding takes up to some hundred times the size of a body, so bodies take turns (I10). Small
-// ones, large ones and huge ones each have a queue, and never wait for another. A body has arrived
-// whole before it queues, and its turn ends before the response is sent, so a slow client holds no
-// turn (I8).
+// Decoding a body can take several hundred times its size in memory, so semaphores limit how many bodies are decoded at
+// once (I10). Small, large and huge bodies have separate semaphores, so one size class never waits for another. A
+// request acquires its slot after the whole body has arrived, and releases it before the response is sent, so a slow
+// client holds no slot (I8).
 
 const (
-	// smallBytesAtOnce and largeBytesAtOnce limit the bytes that are decoded at once. A body above
-	// the limit is decoded alone.
+	// smallBytesAtOnce and largeBytesAtOnce limit the total size of the small and of the large bodies that are decoded
+	// concurrently. A body above the limit is decoded alone.
 	smallBytesAtOnce = 4 * model.SmallInput
 	largeBytesAtOnce = 8 * model.SmallInput
-	// hugeBytes is the size above which a large body is huge. Huge bodies go one at a time.
+	// hugeBytes is the size above which a body counts as huge. Huge bodies are decoded one at a time.
 	hugeBytes = 1 << 20
-	// aliasedAtOnce limits the small bodies that may have YAML aliases, which can make a large
-	// document of a few lines.
+	// aliasedAtOnce limits how many small bodies that may contain YAML aliases are decoded concurrently. Aliases can
+	// expand a few lines into a large document.
 	aliasedAtOnce = 4
-	// queuedBodies limits the bytes of large and huge bodies, as a multiple of the largest body.
+	// queuedBodies limits the total size of the large and huge bodies that are waiting or being decoded, as a multiple
+	// of MaxBodyBytes.
 	queuedBodies = 32
 )
 
-// decodeQueues holds the requests that decode their bodies or wait to.
+// decodeQueues holds one semaphore for each class of body. Together they limit concurrent decoding.
 type decodeQueues struct {
 	small, aliased, large, huge *semaphore.Weighted
-	// largeBytes is the size of the large bodies, waiting or not.
+	// largeBytes is the total size of the large and huge bodies that are waiting or being decoded.
 	largeBytes atomic.Int64
 }
 
@@ -42,52 +43,53 @@ func newDecodeQueues() *decodeQueues {
 	}
 }
 
-// Turn is the right to decode a body. The zero value is a turn that has ended.
-type Turn struct {
+// DecodeSlot is a request's hold on a decoding semaphore, which permits it to decode its body. The zero value is a
+// released slot.
+type DecodeSlot struct {
 	queues *decodeQueues
 	queue  *semaphore.Weighted
-	// weight is what it holds of queue, and largeBytes what it has added to queues.largeBytes.
+	// weight is the amount acquired from queue, and largeBytes is the amount added to queues.largeBytes.
 	weight, largeBytes int64
 }
 
-// AwaitTurn waits until the body may be decoded. The caller must end the turn.
-func (rq Request) AwaitTurn(format model.Format) (Turn, error) {
+// AcquireDecodeSlot waits until the request's body may be decoded. The caller must release the slot.
+func (rq Request) AcquireDecodeSlot(format model.Format) (DecodeSlot, error) {
 	body, queues := rq.Ctx.PostBody(), rq.Node.decoding
 	size := int64(len(body))
-	t := Turn{queues: queues, queue: queues.small, weight: size}
+	t := DecodeSlot{queues: queues, queue: queues.small, weight: size}
 	switch {
 	case size > model.SmallInput:
 		t.queue, t.weight, t.largeBytes = queues.large, min(size, largeBytesAtOnce), size
 		if size > hugeBytes {
 			t.queue, t.weight = queues.huge, 1
 		}
-		if queues.largeBytes.Add(size) > queuedBodies*int64(rq.Node.Live.Load().MaxBodyBytes) {
+		if queues.largeBytes.Add(size) > queuedBodies*int64(rq.Node.LiveConfig.Load().MaxBodyBytes) {
 			queues.largeBytes.Add(-size)
 			rq.Node.Counters.Overloads.Inc()
-			return Turn{}, model.Errorf(model.CodeUnavailable, "too many large bodies are waiting to be decoded; try again")
+			return DecodeSlot{}, model.Errorf(model.CodeUnavailable, "too many large bodies are waiting to be decoded; try again")
 		}
 	case format != model.JSON && bytes.IndexByte(body, '&') >= 0 && bytes.IndexByte(body, '*') >= 0:
 		t.queue, t.weight = queues.aliased, 1
 	}
-	// Shutdown ends this wait as it ends the others, before it waits for requests.
+	// Wait on Node.Closing, so that a shutdown cancels this wait before it waits for the running requests to finish.
 	if !t.queue.TryAcquire(t.weight) && t.queue.Acquire(rq.Node.Closing, t.weight) != nil {
 		queues.largeBytes.Add(-t.largeBytes)
-		return Turn{}, model.Errorf(model.CodeUnavailable, "this node is shutting down; try again")
+		return DecodeSlot{}, model.Errorf(model.CodeUnavailable, "this node is shutting down; try again")
 	}
 	return t, nil
 }
 
-// Small reports whether the body is known to decode to little.
-func (t *Turn) Small() bool { return t.queue == t.queues.small }
+// IsSmallBody reports whether the body is small and has no YAML aliases, so that its decoded form is small too.
+func (t *DecodeSlot) IsSmallBody() bool { return t.queue == t.queues.small }
 
-// Huge reports whether the turn is held for a body above hugeBytes.
-func (t *Turn) Huge() bool { return t.queue != nil && t.queue == t.queues.huge }
+// IsHugeBody reports whether the slot is held for a body larger than hugeBytes.
+func (t *DecodeSlot) IsHugeBody() bool { return t.queue != nil && t.queue == t.queues.huge }
 
-// End lets the next bodies be decoded. Further calls do nothing.
-func (t *Turn) End() {
+// Release frees the slot, so that waiting bodies can be decoded. Further calls do nothing.
+func (t *DecodeSlot) Release() {
 	if t.queue != nil {
 		t.queues.largeBytes.Add(-t.largeBytes)
 		t.queue.Release(t.weight)
-		*t = Turn{}
+		*t = DecodeSlot{}
 	}
 }

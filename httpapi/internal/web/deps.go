@@ -36,7 +36,8 @@ type ClusterReader interface {
 	Cluster(name string) (model.ClusterInfo, bool)
 	// Spec returns a cluster as it is stored.
 	Spec(name string) (model.Cluster, bool)
-	// WaitFor returns when the view includes the log index, or when ctx is done.
+	// WaitFor blocks until this node's in-memory view of the clusters reflects the given log index, or until ctx is
+	// done.
 	WaitFor(ctx context.Context, index uint64) error
 	// Refresh probes a cluster's CRM now. An unreachable CRM is a result, not an error. Errors:
 	// not_found, or *model.ClusterFailure if ctx is done first.
@@ -46,7 +47,7 @@ type ClusterReader interface {
 // RecordReader reads records from the CRMs. Errors: invalid for a cluster that does not exist,
 // not_found, *model.ClusterFailure if a CRM did not respond.
 type RecordReader interface {
-	// List returns what q selects, and which clusters did not answer.
+	// List returns the records that match q, and the clusters that did not answer.
 	List(ctx context.Context, q model.RecordQuery) (model.RecordList, error)
 	// Get and Status find a unit by its own id or by its id in the CRM. They search one cluster, or
 	// all if cluster is "".
@@ -60,23 +61,28 @@ type RecordReader interface {
 // are missing, *model.ClusterFailure if a cluster did not respond.
 type Kubernetes interface {
 	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
-	// CheckVolume returns why a unit will get no volume, or its claim if that is bound.
+	// CheckVolume asks a unit's cluster whether the unit can get its volume. obstacle is the reason why it cannot.
+	// claim is the volume's claim, if that is already bound or restored.
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
-	// Restart replaces the pod of a data grid on a volume. known is the image from PrepareRestart, or "".
+	// Restart replaces the pod of a data grid that keeps its objects on a volume. known is the image that
+	// PrepareRestart returned, or "".
 	Restart(ctx context.Context, unit model.UnitStatus, known string) error
+	// PrepareRestart reports what Restart would change, and starts pulling the new image if there is one.
 	PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error)
 	// UpgradeAgent takes one step of the upgrade of a site's agent.
 	UpgradeAgent(ctx context.Context, cluster, image string, dryRun bool) (model.AgentUpgrade, error)
 	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
 	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
-	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.
+	// RestartFunctions starts replacing the pods of the units' functions. FunctionsRestarted reports the progress of
+	// that restart.
 	RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
 	FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
 	// CountPods counts the pods of a unit's functions, by function key.
 	CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error)
 	// RunningGrid finds the data grid that serves a unit.
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
-	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.
+	// Invoke calls a method in the given data grid, at most once. After an error, the method may have run only if the
+	// error's code is unknown_outcome.
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 	// OpenShard connects to a shard that a data grid has opened. The caller must close it.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
@@ -84,36 +90,36 @@ type Kubernetes interface {
 	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 }
 
-// Deps is what the API serves.
+// Deps holds the dependencies of the API server.
 type Deps struct {
 	Store storage.Store
-	// Members lists the servers of the cluster as this node sees them.
+	// Members lists the servers of the control plane as this node sees them.
 	Members func(ctx context.Context) ([]storage.Member, error)
-	// Admin manages those servers. It is nil if the driver has none.
+	// Admin manages the servers of the control plane. It is nil if the storage driver does not support that.
 	Admin ClusterAdmin
 	// NotReady returns why this node should get no requests although its store is ready, or "". If
 	// nil, there is never such a reason.
 	NotReady func(ctx context.Context) string
 	// Snapshots creates backups. If nil, this node creates none.
 	Snapshots Snapshots
-	// ObjectBackups holds the backups of objects. If nil, there is no destination for them.
+	// ObjectBackups holds the backups of objects. If nil, no destination for such backups is configured.
 	ObjectBackups *backup.Archive
-	// Clusters reports the state of the clusters. If nil, there are none.
+	// Clusters reports the state of the clusters. If nil, the server knows no clusters.
 	Clusters ClusterReader
-	// Records reads from the CRMs. If nil, there are none.
+	// Records reads deployment records from the CRMs. If nil, there are no CRMs to read from.
 	Records RecordReader
 	// Kubernetes is nil if there is no access to Kubernetes.
 	Kubernetes Kubernetes
-	// Grids reaches the objects of deployments. If nil, the server makes its own, and shares it with nobody.
+	// Grids gives access to the objects in the deployments' data grids. If nil, the server creates a private service.
 	Grids *grids.Service
 	// Sites holds the tunnels of agents. If nil, no agent can connect.
 	Sites *hub.Hub
-	// Configured reports whether this node's configuration names a cluster, which is then
-	// registered again after a deletion. If nil, it names none.
-	Configured func(cluster string) bool
-	// PlanInput combines a deployment and its package with the clusters, neighbors and policy that
-	// the dispatcher would use, so that a dry run matches the real plan. If nil, plans are not
-	// available.
+	// IsClusterConfigured reports whether a cluster is listed in this node's configuration. Such a cluster is
+	// registered again if it is deleted. If nil, the configuration lists no clusters.
+	IsClusterConfigured func(cluster string) bool
+	// PlanInput builds the planner's input for a deployment and its package. It adds the same clusters, other
+	// deployments and policy that the dispatcher would use, so that a dry run matches the real plan. If nil, plans are
+	// not available.
 	PlanInput func(d model.Deployment, p model.Package) plan.Input
 	// AllUpgraded returns an error that names the nodes of the previous release, so that a dry run refuses what the
 	// store would refuse. It is nil if there are no other nodes.
@@ -124,19 +130,20 @@ type Deps struct {
 	// Rehearse tries a change on a copy of the platform and returns the report as JSON. It runs in
 	// a separate process, which stops when ctx is done. If nil, this node cannot rehearse.
 	Rehearse func(ctx context.Context, r Rehearsal) ([]byte, error)
-	// Inspect asks the node with the given id or name a question about itself; "" means this node.
-	// If nil, inspection is not available.
+	// Inspect fetches diagnostics from the node with the given id or name; "" means this node. question selects the
+	// diagnostics. If nil, diagnostics are not available.
 	Inspect func(ctx context.Context, node string, question diagnosis.Question) ([]byte, error)
-	// Modules stores modules. If nil, the server stores them in Config.Scripts.ArtifactDir, as a node
-	// that is alone.
+	// Modules stores WebAssembly modules. If nil, the server stores them in Config.Scripts.ArtifactDir, and does not
+	// copy them to other nodes.
 	Modules *modules.Store
-	// CheckModuleURLs returns an error if documents should not name modules by this node's URLs yet.
-	// If nil, they always may.
+	// CheckModuleURLs returns an error while documents must not yet refer to WebAssembly modules by URLs that this node
+	// serves. If nil, such URLs are always allowed.
 	CheckModuleURLs func() error
-	// Trends counts this node's requests and writes for the figures of the last hour. If nil, there
-	// are no figures.
+	// Trends counts this node's requests and writes, for the statistics of the last hour. If nil, no statistics are
+	// reported.
 	Trends *trend.Recorder
-	// Issuers identify callers that have no oprc-pm token. If nil, there are none.
+	// Issuers are the external identity providers, which identify callers that have no oprc-pm token. If nil, none are
+	// configured.
 	Issuers *issuers.Set
 	// Audit records who did what. If nil, nothing is recorded.
 	Audit *audit.Log
@@ -150,8 +157,8 @@ type Deps struct {
 	NodeName     string
 }
 
-// fillIn gives the dependencies that may be nil their defaults.
-func (deps *Deps) fillIn(cfg Config) {
+// setDefaults sets default values for optional dependencies that are nil.
+func (deps *Deps) setDefaults(cfg Config) {
 	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	deps.Logger = deps.Logger.With("component", "http")
 	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
@@ -172,7 +179,7 @@ func (deps *Deps) fillIn(cfg Config) {
 		deps.Issuers = issuers.New(nil, deps.Logger)
 	}
 	if deps.Modules == nil {
-		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes), BaseURL: cfg.Scripts.ArtifactBaseURL}, modules.Deps{})
+		deps.Modules = modules.New(modules.Config{Folder: modules.FolderUnder(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes), BaseURL: cfg.Scripts.ArtifactBaseURL}, modules.Deps{})
 	}
 }
 
@@ -223,14 +230,14 @@ type Rehearsal struct {
 	Text []byte
 	// Lose lists the clusters that stop responding afterwards.
 	Lose []string
-	// Force, TakeOver and Allowed mean the same as for an apply.
+	// Force, TakeOver and Allowed have the same meaning as when the manifest is really applied.
 	Force, TakeOver bool
 	Allowed         model.Allowed
 }
 
 // Snapshots creates and restores backups. Any error that is not a *model.Error is a bug.
 type Snapshots interface {
-	// Save writes a backup to w; begin gets its header first.
+	// Save writes a backup to w. It first calls begin with the backup's header.
 	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backupfile.Header) error) error
 	// Restore replaces the state of the control plane.
 	Restore(ctx context.Context, file io.ReadSeeker, opts backupfile.RestoreOptions) (backupfile.Header, storage.Result, error)
@@ -242,9 +249,8 @@ type Snapshots interface {
 	Interval() time.Duration
 	// Destinations returns where Run and the schedule store backups, without credentials.
 	Destinations() []string
-	// Running returns the progress of the backup that this node is creating, or nil if there is
-	// none.
+	// Running returns the progress of the backup that this node is creating, or nil if it is not creating one.
 	Running() *model.RunningBackup
-	// Warning says why the default schedule does not begin, or returns "". It must not block.
+	// Warning returns the reason why the default backup schedule has not started, or "". It must not block.
 	Warning() string
 }

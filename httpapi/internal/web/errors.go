@@ -61,7 +61,7 @@ func AsModelError(err error) *model.Error {
 // "errors":[text], because the platform's web pages print nothing else.
 func (n *Node) WriteError(ctx *fasthttp.RequestCtx, requestID string, err error) {
 	e := AsModelError(err)
-	code := Status(e.Code)
+	code := HTTPStatus(e.Code)
 	message := e.Message
 	if code == fasthttp.StatusInternalServerError {
 		n.LoggerFor(ctx).Error("handle request", "method", string(ctx.Method()), "path", string(ctx.Path()),
@@ -76,7 +76,7 @@ func (n *Node) WriteError(ctx *fasthttp.RequestCtx, requestID string, err error)
 	}
 	ctx.Response.Header.Del(fasthttp.HeaderETag)
 	ctx.SetStatusCode(code)
-	ctx.SetContentType(ContentJSON)
+	ctx.SetContentType(ContentTypeJSON)
 	if _, found := CutKubernetesPath(ctx.URI().PathOriginal()); found {
 		writeKubernetesStatus(ctx, code, message)
 		return
@@ -84,7 +84,7 @@ func (n *Node) WriteError(ctx *fasthttp.RequestCtx, requestID string, err error)
 	body := AppendError(nil, code, message, e, err, requestID)
 	if bytes.HasPrefix(ctx.Path(), []byte(scriptsPath)) {
 		body = append(bytes.TrimSuffix(body, []byte("}\n")), `,"errors":[`...)
-		body = append(AppendText(body, message, code != fasthttp.StatusNotFound), "]}\n"...)
+		body = append(AppendJSONString(body, message, code != fasthttp.StatusNotFound), "]}\n"...)
 	}
 	ctx.SetBody(body)
 }
@@ -95,16 +95,16 @@ func AppendError(dst []byte, code int, message string, e *model.Error, cause err
 	// resource, so no other status may show these digits.
 	hide := code != fasthttp.StatusNotFound
 	dst = append(dst, `{"error":`...)
-	dst = AppendText(dst, message, hide)
+	dst = AppendJSONString(dst, message, hide)
 	dst = append(dst, `,"code":`...)
-	dst = AppendText(dst, string(e.Code), hide)
+	dst = AppendJSONString(dst, string(e.Code), hide)
 	if e.Reason != "" {
-		dst = AppendText(append(dst, `,"reason":`...), e.Reason, hide)
+		dst = AppendJSONString(append(dst, `,"reason":`...), e.Reason, hide)
 	}
 	if len(e.Subjects) > 0 {
 		dst = append(dst, `,"subjects":[`...)
 		for _, name := range e.Subjects {
-			dst = append(AppendText(dst, name, hide), ',')
+			dst = append(AppendJSONString(dst, name, hide), ',')
 		}
 		dst[len(dst)-1] = ']'
 	}
@@ -115,10 +115,11 @@ func AppendError(dst []byte, code int, message string, e *model.Error, cause err
 				dst = append(dst, ',')
 			}
 			dst = append(dst, `{"path":`...)
-			dst = AppendText(dst, p.Path, hide)
+			dst = AppendJSONString(dst, p.Path, hide)
 			dst = append(dst, `,"message":`...)
-			dst = AppendText(dst, p.Message, hide)
-			// A JSON number cannot be escaped, so omit the line. The message contains it too.
+			dst = AppendJSONString(dst, p.Message, hide)
+			// Digits in a JSON number cannot be escaped, so omit a line number that contains "404". The message has the
+			// line number too.
 			if line := strconv.Itoa(p.Line); p.Line > 0 && !(hide && strings.Contains(line, "404")) {
 				dst = append(append(dst, `,"line":`...), line...)
 			}
@@ -132,17 +133,17 @@ func AppendError(dst []byte, code int, message string, e *model.Error, cause err
 	}
 	if failed, ok := errors.AsType[*model.ClusterFailure](cause); ok {
 		dst = append(dst, `,"cluster":`...)
-		dst = AppendText(dst, failed.Cluster, hide)
+		dst = AppendJSONString(dst, failed.Cluster, hide)
 	}
 	dst = append(dst, `,"request_id":`...)
-	dst = AppendText(dst, requestID, hide)
+	dst = AppendJSONString(dst, requestID, hide)
 	return append(dst, '}', '\n')
 }
 
-// AppendText appends text as a JSON string. Invalid UTF-8 becomes U+FFFD. With
+// AppendJSONString appends text as a JSON string. Invalid UTF-8 becomes U+FFFD. With
 // hide, the digits 404 are written as 4\u00304: the same string once decoded,
 // other bytes on the wire.
-func AppendText(dst []byte, text string, hide bool) []byte {
+func AppendJSONString(dst []byte, text string, hide bool) []byte {
 	const hex = "0123456789abcdef"
 	dst = append(dst, '"')
 	for i := 0; i < len(text); {
@@ -168,7 +169,7 @@ func AppendText(dst []byte, text string, hide bool) []byte {
 	return append(dst, '"')
 }
 
-// Printable shortens client input for an error text.
+// Printable makes client input fit for an error message: it replaces invalid UTF-8, and truncates long input.
 func Printable(b []byte) string {
 	const limit = 120
 	b = bytes.ToValidUTF8(b, []byte("\uFFFD"))

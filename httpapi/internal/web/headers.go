@@ -2,8 +2,8 @@ package web
 
 import "slices"
 
-// ContentYAML is the content type of YAML answers.
-const ContentYAML = "application/yaml; charset=utf-8"
+// ContentTypeYAML is the content type of YAML answers.
+const ContentTypeYAML = "application/yaml; charset=utf-8"
 
 // Headers that say which page sent a request, and to which address.
 var (
@@ -13,13 +13,13 @@ var (
 	headerForwardedPort = []byte("X-Forwarded-Port")
 )
 
-// Further headers, and the usual content type.
+// Names of other headers, and the content type of most responses.
 const (
 	headerIdempotency = "Idempotency-Key"
 	HeaderWarning     = "Warning"
 	headerLink        = "Link"
 
-	ContentJSON = "application/json"
+	ContentTypeJSON = "application/json"
 )
 
 // Headers that nearly every response carries, in canonical form. Otherwise fasthttp would normalize
@@ -34,8 +34,8 @@ var (
 	ValueNoSniff = []byte("nosniff")
 )
 
-// ValidToken reports whether b is 1 to limit bytes of visible ASCII.
-func ValidToken(b []byte, limit int) bool {
+// IsVisibleASCII reports whether b is 1 to limit bytes of visible ASCII.
+func IsVisibleASCII(b []byte, limit int) bool {
 	if len(b) == 0 || len(b) > limit {
 		return false
 	}
@@ -51,12 +51,12 @@ var (
 // scriptsPath is the start of the path of every script request.
 const scriptsPath = "/api/v1/scripts/"
 
-// ConsolePath is where the console is if other pages are served at /.
+// ConsolePath is the URL path of the web console if other web pages are served at /.
 const ConsolePath = "/console/"
 
 // HeaderTraceResponse returns the trace context of a request to its caller, in the format of
 // HeaderTraceParent.
 var HeaderTraceResponse = []byte("Traceresponse")
 
-// IdentityLength makes fasthttp announce a body that ends with the connection.
-const IdentityLength = -2
+// ContentLengthUntilClose is fasthttp's special content length for a body that ends when the connection closes.
+const ContentLengthUntilClose = -2

@@ -10,9 +10,10 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// This file has what the middleware must know of the route to a site's Kubernetes.
+// This file holds the helpers that the middleware needs for the route that proxies requests to a site's Kubernetes API.
 
-// CutKubernetesPath returns the part of a path that goes to a site, and whether the path belongs to that route.
+// CutKubernetesPath reports whether a path belongs to the route that proxies a site's Kubernetes API, and returns the
+// part of the path that is forwarded to the site.
 func CutKubernetesPath(path []byte) (rest []byte, found bool) {
 	if rest, found = bytes.CutPrefix(path, []byte("/api/v1/clusters/")); !found {
 		return nil, false
@@ -21,7 +22,7 @@ func CutKubernetesPath(path []byte) (rest []byte, found bool) {
 	return bytes.CutPrefix(rest, []byte("kubernetes/"))
 }
 
-// KubernetesPath returns the path at the site, as it was sent.
+// KubernetesPath returns the path to request from the site's Kubernetes API, exactly as the client sent it.
 func (rq Request) KubernetesPath() string {
 	rest, _ := CutKubernetesPath(rq.Ctx.URI().PathOriginal())
 	return "/" + string(rest)
@@ -32,7 +33,7 @@ func writeKubernetesStatus(ctx *fasthttp.RequestCtx, code int, message string) {
 	if code != fasthttp.StatusTooManyRequests { // they would try ten times before they tell of an offline site
 		ctx.Response.Header.Del(fasthttp.HeaderRetryAfter)
 	}
-	// They ignore the body while they discover the API, but they always print warnings.
+	// kubectl and Helm ignore the body of an error during API discovery, but they always print Warning headers.
 	ctx.Response.Header.Set(HeaderWarning, "299 - "+strconv.QuoteToASCII(message))
 	body, _ := json.Marshal(map[string]any{ // these values always encode
 		"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": code, "message": message,

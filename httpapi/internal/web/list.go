@@ -11,17 +11,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Listing is a list of documents, or of items derived from them.
+// Listing describes how to produce a list response, whose items are stored documents or are derived from them.
 type Listing struct {
 	// Scan visits the list's documents in key order, starting at a name.
 	Scan func(r storage.Reader, from string, visit storage.Visit) error
 	// Render, if not nil, appends the items derived from one document, each preceded by
 	// ItemSeparator. Without it, the document itself is the item.
 	Render func(dst, doc []byte) ([]byte, error)
-	// Unpaged lists are always returned in full, because their items are not the scanned documents.
+	// Unpaged turns pagination off. It is set for lists whose items do not correspond one to one to the scanned
+	// documents.
 	Unpaged bool
-	// Pages multiplies the maximum page size; 0 means the usual size.
-	Pages int
+	// PageSizeFactor multiplies the maximum page size for this list; 0 means 1.
+	PageSizeFactor int
 }
 
 // ItemSeparator stands between the items of a list.
@@ -38,7 +39,7 @@ func (rq Request) AnswerList(l Listing) error {
 	}
 	var p page
 	if !l.Unpaged {
-		if p, err = rq.page(max(1, l.Pages)); err != nil {
+		if p, err = rq.page(max(1, l.PageSizeFactor)); err != nil {
 			return err
 		}
 	}
@@ -59,13 +60,13 @@ func (rq Request) AnswerList(l Listing) error {
 		rq.linkNext(c.last)
 	}
 	if !c.overflow {
-		rq.Ctx.SetContentType(ContentJSON)
+		rq.Ctx.SetContentType(ContentTypeJSON)
 		rq.Ctx.Response.SetBody(append(body, ']', '\n'))
 		return nil
 	}
-	rq.Ctx.SetContentType(ContentJSON)
-	return rq.AnswerStream(rq.packed(&listStream{
-		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Standing(), listing: l, unread: bytes.Clone(body), began: len(body) > len(`[`),
+	rq.Ctx.SetContentType(ContentTypeJSON)
+	return rq.AnswerStream(rq.compressStream(&listStream{
+		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Authorization(), listing: l, unread: bytes.Clone(body), began: len(body) > len(`[`),
 		opts: storage.ReadOptions{Consistency: storage.Stale, MinIndex: info.Index},
 		from: storage.After(c.copied), until: c.until(),
 	}))
@@ -77,14 +78,14 @@ type chunk struct {
 	budget int
 	page   page
 
-	// raw holds an opening bracket followed by the documents, and ends holds the end offset of
-	// each. In a list without render, raw already has the separators and ends is unused.
+	// raw holds an opening bracket followed by the documents, and ends holds the end offset of each document. If Render
+	// is nil, raw already has the separators and ends is unused.
 	raw  []byte
 	ends []int
-	// pooled is where raw came from.
+	// pooled is the entry of chunkBuffers that raw was taken from.
 	pooled *[]byte
-	// last is the last name that belongs to the page, and copied is the last name in raw. They
-	// differ if the page exceeds the budget.
+	// last is the name of the last document of the page, and copied is the name of the last document in raw. They
+	// differ if the page is larger than budget.
 	last, copied   string
 	overflow, more bool
 }
@@ -123,7 +124,7 @@ func (c *chunk) visit(name string, doc []byte) (bool, error) {
 	}
 	c.last = name
 	if c.overflow {
-		// Only looking for the end of the page now.
+		// The chunk is full. The scan continues only to find the last name of the page.
 		return true, nil
 	}
 	c.copied = name
@@ -140,7 +141,8 @@ func (c *chunk) visit(name string, doc []byte) (bool, error) {
 	return !c.overflow || c.page.limited, nil
 }
 
-// until returns the last name of a page that overflows. Empty means the end of the list.
+// until returns the name at which to stop streaming a page that does not fit in one chunk. "" means the end of the
+// list.
 func (c *chunk) until() string {
 	if c.page.limited {
 		return c.last
@@ -148,7 +150,7 @@ func (c *chunk) until() string {
 	return ""
 }
 
-// body is an opening bracket and the items of the chunk. It may alias the chunk.
+// body returns an opening bracket followed by the chunk's items. The result may share memory with the chunk.
 func (c *chunk) body() ([]byte, error) {
 	if c.Render == nil {
 		return c.raw, nil
@@ -174,7 +176,7 @@ type listStream struct {
 	conn net.Conn
 	// allowed rechecks the client's rights, which may be revoked before a slow client has read
 	// everything.
-	allowed Standing
+	allowed Authorization
 	listing Listing
 	opts    storage.ReadOptions
 
@@ -202,13 +204,13 @@ func (l *listStream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads one more chunk, or the end.
+// next reads the next chunk into unread, and adds the closing bracket after the last chunk.
 func (l *listStream) next() error {
 	// Each chunk gets the write timeout of a whole response.
 	if err := l.conn.SetWriteDeadline(time.Now().Add(l.node.Config.WriteTimeout)); err != nil {
 		return fmt.Errorf("extend write deadline: %w", err)
 	}
-	ctx := newDeadlineContext(l.node.Base, time.Now().Add(l.node.Live.Load().RequestTimeout))
+	ctx := newDeadlineContext(l.node.Base, time.Now().Add(l.node.LiveConfig.Load().RequestTimeout))
 	defer ctx.Release()
 	c := newChunk(l.listing, l.node.Config.ListChunkBytes)
 	defer c.release()
@@ -217,7 +219,7 @@ func (l *listStream) next() error {
 		if err := l.allowed.checkIn(r); err != nil {
 			return err
 		}
-		return l.listing.Scan(l.node.Shown(r, l.allowed.Caller), l.from, func(name string, doc []byte) (bool, error) {
+		return l.listing.Scan(l.node.VisibleTo(r, l.allowed.Caller), l.from, func(name string, doc []byte) (bool, error) {
 			if l.until != "" && name > l.until {
 				return false, nil
 			}

@@ -15,21 +15,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// StoredIn adapts a view to manifest.Stored.
-type StoredIn struct{ storage.Reader }
+// StoredDocuments adapts a storage.Reader to the interface manifest.Stored.
+type StoredDocuments struct{ storage.Reader }
 
 // GetCluster implements manifest.Stored.
-func (s StoredIn) GetCluster(_ context.Context, name string) (model.Cluster, error) {
+func (s StoredDocuments) GetCluster(_ context.Context, name string) (model.Cluster, error) {
 	return ReadStored(s, storage.ClusterKey(name), model.ParseCluster)
 }
 
 // GetPackage implements manifest.Stored.
-func (s StoredIn) GetPackage(_ context.Context, name string) (model.Package, error) {
+func (s StoredDocuments) GetPackage(_ context.Context, name string) (model.Package, error) {
 	return ReadStored(s, storage.PackageKey(name), model.ParsePackage)
 }
 
 // GetDeployment implements manifest.Stored.
-func (s StoredIn) GetDeployment(_ context.Context, key string) (model.Deployment, error) {
+func (s StoredDocuments) GetDeployment(_ context.Context, key string) (model.Deployment, error) {
 	return ReadStored(s, storage.DeploymentKey(key), model.ParseDeployment)
 }
 
@@ -45,9 +45,9 @@ func ReadStored[T any](r storage.Reader, key []byte, parse func([]byte) (T, erro
 	return parse(bytes.Clone(document))
 }
 
-// AwaitInventory waits until the view of the clusters includes the index.
-func (rq Request) AwaitInventory(index uint64) error {
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+// WaitForClusterView waits until this node's in-memory view of the clusters reflects the given log index.
+func (rq Request) WaitForClusterView(index uint64) error {
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
 	if err := rq.Node.Clusters.WaitFor(ctx, index); err != nil {
 		return &model.Error{Code: model.CodeUnavailable, Message: "this node's view of the clusters is behind", Err: err}
@@ -55,19 +55,20 @@ func (rq Request) AwaitInventory(index uint64) error {
 	return nil
 }
 
-// inspectPatience is the time that a node gets for an answer, beyond what the question takes.
-const inspectPatience = 30 * time.Second
+// inspectTimeout is how long a node has to return diagnostics, in addition to the duration that the request asks for
+// (Question.Duration).
+const inspectTimeout = 30 * time.Second
 
-// Inspect asks a node a question about itself: the node named in the request, or else this one.
+// Inspect fetches the diagnostics that question selects from the given node, or from this node if node is "".
 func (rq Request) Inspect(node string, question diagnosis.Question) ([]byte, error) {
 	if rq.Node.Inspect == nil {
 		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not support diagnostics")
 	}
-	patience := inspectPatience
-	if question.About != diagnosis.AboutLogLevel {
-		patience += question.For
+	patience := inspectTimeout
+	if question.Topic != diagnosis.AboutLogLevel {
+		patience += question.Duration
 	}
-	ctx := rq.Deadline(patience)
+	ctx := rq.TimeoutContext(patience)
 	defer ctx.Release()
 	return rq.Node.Inspect(ctx, node, question)
 }
@@ -98,16 +99,17 @@ func (rq Request) deploymentAndUnits(key, cluster string) (d model.Deployment, u
 	return d, units, err
 }
 
-// DeveloperDeployment returns the deployment in the path and its units, if the caller is a developer
-// in its project. Other writes have their project checked at commit, but these requests commit
-// nothing.
-func (rq Request) DeveloperDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
-	return rq.DeveloperDeploymentIn("")
+// AuthorizedDeployment returns the deployment named in the path and its units, if the caller has the route's permission
+// in the deployment's project. It is for requests that act on Kubernetes. Other writes have their project checked when
+// they are committed, but these requests commit nothing.
+func (rq Request) AuthorizedDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
+	return rq.AuthorizedDeploymentInCluster("")
 }
 
-// DeveloperDeploymentIn is like DeveloperDeployment, but returns only the units in a cluster if one of them stays. So a
-// request for each of many sites does not read the units of all.
-func (rq Request) DeveloperDeploymentIn(cluster string) (d model.Deployment, units []model.UnitStatus, err error) {
+// AuthorizedDeploymentInCluster is like AuthorizedDeployment, but returns only the units in the given cluster, so that
+// one request per site does not read the units of every site. If that cluster has no unit, or only units that are being
+// deleted, it returns all units.
+func (rq Request) AuthorizedDeploymentInCluster(cluster string) (d model.Deployment, units []model.UnitStatus, err error) {
 	key, err := rq.PathParam("key")
 	if err != nil {
 		return d, nil, err
@@ -115,10 +117,10 @@ func (rq Request) DeveloperDeploymentIn(cluster string) (d model.Deployment, uni
 	if d, units, err = rq.deploymentAndUnits(key, cluster); err != nil {
 		return d, nil, err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
-	now := rq.Standing() // the caller's rights may have changed in this view
-	if err := rq.StillDeveloper(ctx, &now, &d); err != nil {
+	now := rq.Authorization() // the caller's rights may have changed in this view
+	if err := rq.AuthorizeForDeployment(ctx, &now, &d); err != nil {
 		return d, nil, err
 	}
 	project := cmp.Or(d.Project, model.DefaultProject)
@@ -132,16 +134,17 @@ func (rq Request) DeveloperDeploymentIn(cluster string) (d model.Deployment, uni
 	return d, units, nil
 }
 
-// StillDeveloper checks that the caller has the route's right now, in the project of a deployment.
-func (rq Request) StillDeveloper(ctx context.Context, now *Standing, d *model.Deployment) error {
+// AuthorizeForDeployment checks that the caller still has the permission that the route requires, in the project of a
+// deployment.
+func (rq Request) AuthorizeForDeployment(ctx context.Context, now *Authorization, d *model.Deployment) error {
 	if err := now.Check(ctx); err != nil {
 		return err
 	}
 	project := cmp.Or(d.Project, model.DefaultProject)
 	if c := now.Caller; c != nil && AuthMode(rq) == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb) {
-		rq.Node.Counters.Refusals[WhyNoRight].Inc()
+		rq.Node.Counters.Refusals[RefusalNoPermission].Inc()
 		return model.Errorf(model.CodeForbidden, "this needs the role %[1]s in project %[2]s: an admin can give it (oprc-pm access grant %[1]s %[3]s --project %[2]s)",
-			access.Least(rq.Route.Resource, rq.Route.Verb), project, shell.Quote(c.Principal))
+			access.LowestRoleWith(rq.Route.Resource, rq.Route.Verb), project, shell.Quote(c.Principal))
 	}
 	return nil
 }

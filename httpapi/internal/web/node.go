@@ -13,43 +13,46 @@ import (
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 )
 
-// Node is what all requests to one server share. State that only one room needs is in that room.
+// Node holds the state that all requests to one server share. State that only one package of handlers needs is kept in
+// that package.
 type Node struct {
 	Deps
-	// Config is the initial configuration, and Live is the current one.
-	Config   Config
-	Live     atomic.Pointer[Config]
-	Counters *Counters
-	Guard    *identity.Guard
-	Public   PublicAddress
-	// Proxies are the networks of server.trusted_proxies.
-	Proxies atomic.Pointer[[]netip.Prefix]
-	// Pages is the directory of other web pages, or "" if there are none.
-	Pages     string
+	// Config is the configuration at startup. LiveConfig is the current configuration, which a reload may have changed.
+	Config        Config
+	LiveConfig    atomic.Pointer[Config]
+	Counters      *Counters
+	Authenticator *identity.Authenticator
+	PublicAddress PublicAddress
+	// TrustedProxies are the networks of server.trusted_proxies.
+	TrustedProxies atomic.Pointer[[]netip.Prefix]
+	// StaticDir is the directory of the web pages that are served at / in place of the console, or "" if there are
+	// none.
+	StaticDir string
 	Summaries SummaryCache
 	// Waiting counts the requests that wait for a change.
 	Waiting atomic.Int64
 	// Draining makes /readyz return 503.
 	Draining atomic.Bool
 
-	// Closing is canceled when the shutdown begins. Streams and waits end with it, because they
-	// never finish by themselves. Base is the parent of all other requests, which get time to finish.
+	// Closing is canceled (by BeginClosing) when the shutdown begins. It ends streams and waiting requests, which never
+	// finish by themselves. Base is the parent context of all other requests. It is canceled later (by Stop), so that
+	// they get time to finish.
 	Closing, Base      context.Context
 	BeginClosing, Stop context.CancelCauseFunc
 
-	// starting is the store if it takes time to start, and otherwise nil.
+	// starting is the store if that implements starter, which means that it needs time to start. Otherwise it is nil.
 	starting starter
 	decoding *decodeQueues
 }
 
 // NewNode returns the shared state of a server. cfg must be valid.
 func NewNode(cfg Config, deps Deps) *Node {
-	deps.fillIn(cfg)
-	n := &Node{Deps: deps, Config: cfg, Counters: newCounters(deps.Metrics), Public: newPublicAddress(cfg.PublicURL), decoding: newDecodeQueues()}
-	n.Live.Store(&cfg)
+	deps.setDefaults(cfg)
+	n := &Node{Deps: deps, Config: cfg, Counters: newCounters(deps.Metrics), PublicAddress: newPublicAddress(cfg.PublicURL), decoding: newDecodeQueues()}
+	n.LiveConfig.Store(&cfg)
 	n.Base, n.Stop = context.WithCancelCause(context.Background())
 	n.Closing, n.BeginClosing = context.WithCancelCause(context.Background())
-	n.Guard = identity.NewGuard(deps.Store, deps.Issuers, time.Now)
+	n.Authenticator = identity.NewAuthenticator(deps.Store, deps.Issuers, time.Now)
 	n.starting, _ = deps.Store.(starter)
 	return n
 }
@@ -59,7 +62,7 @@ func (n *Node) traceID(ctx *fasthttp.RequestCtx) string {
 	if n.Tracer == nil {
 		return ""
 	}
-	return tracing.IDOf(string(ctx.Response.Header.PeekBytes(HeaderTraceResponse)))
+	return tracing.TraceIDOf(string(ctx.Response.Header.PeekBytes(HeaderTraceResponse)))
 }
 
 // LoggerFor returns a logger that adds the response's trace id, if any, to each line.

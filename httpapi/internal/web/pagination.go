@@ -20,8 +20,7 @@ type page struct {
 	limited bool
 }
 
-// page reads ?limit=, ?offset= and ?cursor=. The page may be as large as others ordinary pages
-// together.
+// page reads ?limit=, ?offset= and ?cursor=. The limit is capped at Config.MaxPageSize multiplied by the argument.
 func (rq Request) page(others int) (page, error) {
 	var p page
 	limit, given, err := rq.QueryCount("limit")
@@ -30,9 +29,9 @@ func (rq Request) page(others int) (page, error) {
 	}
 	switch {
 	case given:
-		p.limit, p.limited = min(limit, others*rq.Node.Config.MaxPage), true
-	case rq.Node.Config.DefaultPage > 0:
-		p.limit, p.limited = rq.Node.Config.DefaultPage, true
+		p.limit, p.limited = min(limit, others*rq.Node.Config.MaxPageSize), true
+	case rq.Node.Config.DefaultPageSize > 0:
+		p.limit, p.limited = rq.Node.Config.DefaultPageSize, true
 	}
 	if p.skip, _, err = rq.QueryCount("offset"); err != nil {
 		return p, err
@@ -72,5 +71,5 @@ func (rq Request) linkNext(last string) {
 	rq.Ctx.QueryArgs().CopyTo(args)
 	args.Del("offset")
 	args.Set("cursor", encodeCursor(last))
-	rq.Ctx.Response.Header.Set(headerLink, "<"+rq.Prefix()+string(rq.Ctx.URI().PathOriginal())+"?"+string(args.QueryString())+`>; rel="next"`)
+	rq.Ctx.Response.Header.Set(headerLink, "<"+rq.PathPrefix()+string(rq.Ctx.URI().PathOriginal())+"?"+string(args.QueryString())+`>; rel="next"`)
 }

@@ -7,33 +7,34 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// askedParameters are the query parameters that a handler has read. Any other parameter has no
-// effect, and a client that misspells its request for a dry run must not cause a real change.
-type askedParameters struct{ Names []string }
+// knownParameters records the query parameters that a handler has read. Any other parameter has no effect, so it must
+// be detected: a client that misspells dry_run must not cause a real change.
+type knownParameters struct{ Names []string }
 
-func (a *askedParameters) Note(name string) {
+func (a *knownParameters) Add(name string) {
 	if a != nil && !slices.Contains(a.Names, name) {
 		a.Names = append(a.Names, name)
 	}
 }
 
-// Understood tracks which parameters a handler reads, and lists the others in the response.
-func Understood(next Handler) Handler {
+// WarnUnknownParameters is middleware that records which query parameters a handler reads, and adds a warning to the response for
+// each other parameter.
+func WarnUnknownParameters(next Handler) Handler {
 	return func(rq Request) error {
 		if len(rq.Ctx.URI().QueryString()) > 0 {
-			rq.Asked = &askedParameters{}
+			rq.KnownParameters = &knownParameters{}
 		}
 		err := next(rq)
 		if err == nil {
-			rq.WarnUnknown("query parameter", rq.UnknownParameters(), func(name string) string { return model.Suggestion(name, rq.Asked.Names) })
+			rq.WarnUnknown("query parameter", rq.UnknownParameters(), func(name string) string { return model.Suggestion(name, rq.KnownParameters.Names) })
 		}
 		return err
 	}
 }
 
-// WithoutDryRun refuses a request for a dry run, in any spelling, before the handler makes a real
-// change.
-func WithoutDryRun(next Handler) Handler {
+// RejectDryRun is middleware for handlers that have no dry run. It refuses a request that asks for one, in any
+// spelling, before the handler makes a real change.
+func RejectDryRun(next Handler) Handler {
 	return func(rq Request) error {
 		for key, value := range rq.Ctx.QueryArgs().All() {
 			if plainName(string(key)) == "dryrun" && string(value) != "false" && string(value) != "0" {
@@ -44,21 +45,25 @@ func WithoutDryRun(next Handler) Handler {
 	}
 }
 
-// Narrowing says which query parameters narrow what a write acts on, and which only seem to.
-type Narrowing struct {
-	// Tempting has names in the singular and in lower case, without separators. It covers all their spellings.
-	Tempting []string
-	Offered  []string
+// FilterParameters lists the query parameters that a client might expect to limit what a write acts on, such as
+// ?cluster=, and those that really do.
+type FilterParameters struct {
+	// Plausible lists the parameters that a client might expect to work. The names are singular, in lower case and
+	// without separators, and each matches all its spellings.
+	Plausible []string
+	// Supported lists the parameters that the handler implements, in their exact spelling.
+	Supported []string
 }
 
-// Refusing refuses a tempting parameter that is not offered. A warning would come after the write.
-func (n Narrowing) Refusing(next Handler) Handler {
+// RejectUnsupported is middleware that refuses a request with a parameter that is in Plausible but not in Supported. A
+// warning would be too late, because the write would already have acted on more than the client meant.
+func (n FilterParameters) RejectUnsupported(next Handler) Handler {
 	return func(rq Request) error {
 		for key := range rq.Ctx.QueryArgs().All() {
 			name := strings.TrimSuffix(plainName(string(key)), "s")
 			switch {
-			case !slices.Contains(n.Tempting, name), slices.Contains(n.Offered, string(key)):
-			case slices.Contains(n.Offered, name):
+			case !slices.Contains(n.Plausible, name), slices.Contains(n.Supported, string(key)):
+			case slices.Contains(n.Supported, name):
 				return InvalidField(name, "query parameter %s must be spelled %s; nothing was changed", Printable(key), name)
 			default:
 				return InvalidField(Printable(key), "query parameter %s can't narrow this operation; nothing was changed: "+
@@ -71,12 +76,12 @@ func (n Narrowing) Refusing(next Handler) Handler {
 
 // UnknownParameters returns the query parameters that the handler has not read.
 func (rq Request) UnknownParameters() []string {
-	if rq.Asked == nil {
+	if rq.KnownParameters == nil {
 		return nil
 	}
 	var unknown []string
 	for key := range rq.Ctx.QueryArgs().All() {
-		if name := string(key); !slices.Contains(rq.Asked.Names, name) {
+		if name := string(key); !slices.Contains(rq.KnownParameters.Names, name) {
 			unknown = append(unknown, name)
 		}
 	}
@@ -87,7 +92,7 @@ func (rq Request) UnknownParameters() []string {
 // separators. Call it after the handler has read all its parameters.
 func (rq Request) CheckSpelling() error {
 	for _, name := range rq.UnknownParameters() {
-		for _, known := range rq.Asked.Names {
+		for _, known := range rq.KnownParameters.Names {
 			if plainName(name) == plainName(known) {
 				return InvalidField(known, "query parameter %s must be spelled %s; nothing was changed", Printable([]byte(name)), known)
 			}

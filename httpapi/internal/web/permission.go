@@ -15,16 +15,17 @@ import (
 // challenge tells clients how to authenticate.
 const challenge = `Bearer realm="oprc-pm"`
 
-// Values of refusal.why.
+// Reasons for refusing a caller. They are the keys of Counters.Refusals, and the values of the metric label "why".
 const (
-	WhyNobody  = "no_credentials"
-	WhyBad     = "bad_credentials"
-	WhyPlain   = "plain_http"
-	WhyNoRight = "no_right"
+	RefusalNoCredentials  = "no_credentials"
+	RefusalBadCredentials = "bad_credentials"
+	RefusalPlainHTTP      = "plain_http"
+	RefusalNoPermission   = "no_right"
 )
 
-// Challenge asks for credentials, or for different ones if some were sent.
-func (rq Request) Challenge(shown bool) {
+// SetAuthChallenge sets the WWW-Authenticate header. shown is true if the request had credentials: the header then
+// calls them invalid, and the login cookie is deleted if it was the credential.
+func (rq Request) SetAuthChallenge(shown bool) {
 	value := challenge
 	if shown {
 		value += `, error="invalid_token"`
@@ -38,16 +39,16 @@ func Unauthenticated(err error) error {
 	return &model.Error{Code: model.CodeUnauthenticated, Message: err.Error(), Err: err}
 }
 
-// May refuses a request that the caller has no right to make. An object that the caller may not
-// read is reported as not found.
-func (rq Request) May(c *identity.Caller, r *ServedRoute) error {
+// Authorize returns an error if the caller has no permission to call the route. An object that the caller may not read
+// is reported as not found.
+func (rq Request) Authorize(c *identity.Caller, r *ServedRoute) error {
 	if mayCall(c, r) {
 		return nil
 	}
-	if r.Scope == access.One && r.Verb == access.Read && r.Resource != access.Logs && r.Resource != access.Objects { // a viewer sees the deployment
+	if r.Scope == access.ScopeOne && r.Verb == access.Read && r.Resource != access.Logs && r.Resource != access.Objects { // a viewer sees the deployment
 		return rq.missing(r)
 	}
-	needed := access.Least(r.Resource, r.Verb)
+	needed := access.LowestRoleWith(r.Resource, r.Verb)
 	who := "has no role"
 	switch {
 	case c.Role != "":
@@ -59,14 +60,14 @@ func (rq Request) May(c *identity.Caller, r *ServedRoute) error {
 		needed, c.Principal, who, needed, shell.Quote(c.Principal), rq.projectFlag(c, r))
 }
 
-// projectFlag limits a suggested grant to the request's project, if a role there is enough. Without
-// the flag the grant would apply to all projects.
+// projectFlag returns the flag --project for the grant command that an error message suggests, if a role in one project
+// is enough for the route. Without the flag the grant would apply to all projects.
 func (rq Request) projectFlag(c *identity.Caller, r *ServedRoute) string {
 	project := string(rq.Ctx.Request.Header.Peek(HeaderProject))
 	if project == "" && len(c.Projects) > 0 {
 		project = slices.Min(slices.Collect(maps.Keys(c.Projects)))
 	}
-	if !r.Has(ForTenants) || !model.ValidProject(project) || !access.RightsIn(access.Least(r.Resource, r.Verb)).Has(r.Resource, r.Verb) {
+	if !r.Has(ForTenants) || !model.ValidProject(project) || !access.ProjectRightsOf(access.LowestRoleWith(r.Resource, r.Verb)).Has(r.Resource, r.Verb) {
 		return ""
 	}
 	return " --project " + project

@@ -45,8 +45,8 @@ func isCoding(mark []byte) bool {
 	return len(name) > 0 && !bytes.ContainsFunc(name, func(r rune) bool { return r < 'a' || r > 'z' })
 }
 
-// MatchesTag reports whether an If-None-Match header names the version.
-func MatchesTag(header []byte, version uint64) bool {
+// MatchesETag reports whether an If-None-Match header names the version.
+func MatchesETag(header []byte, version uint64) bool {
 	if string(bytes.TrimSpace(header)) == "*" {
 		return true
 	}
@@ -61,16 +61,16 @@ func MatchesTag(header []byte, version uint64) bool {
 
 // Precondition is what If-Match and If-None-Match ask for.
 type Precondition struct {
-	// Version, if not 0, is the resource version that must be current. Any version in others is
-	// also accepted.
-	Version uint64
-	Others  []uint64
-	// Exists is set by If-Match: *, absent by If-None-Match: *.
-	Exists, absent bool
-	// taken is the version that exists although the request requires that none does. The store
-	// makes the refusal, not this earlier check, because the store recognizes a retried request
-	// that created the document itself.
-	taken uint64
+	// Version, if not 0, is the resource version that the document must have. Any version in OtherVersions is also
+	// accepted.
+	Version       uint64
+	OtherVersions []uint64
+	// MustExist is set by If-Match: *, and mustNotExist is set by If-None-Match: *.
+	MustExist, mustNotExist bool
+	// existingVersion is the version of a document that exists although the request requires that it does not. It is
+	// only used for the error message. Refusing the write is left to the store, because the store recognizes a retried
+	// request that created the document itself.
+	existingVersion uint64
 }
 
 // precondition reads If-Match: "7", several such tags, or *; and If-None-Match: *.
@@ -80,11 +80,11 @@ func (rq Request) precondition() (Precondition, error) {
 		if string(raw) != "*" {
 			return pre, InvalidField("If-None-Match", "header If-None-Match of a write must be *, not %q", Printable(raw))
 		}
-		pre.absent = true
+		pre.mustNotExist = true
 	}
 	raw := bytes.TrimSpace(rq.Ctx.Request.Header.Peek(fasthttp.HeaderIfMatch))
 	if string(raw) == "*" {
-		pre.Exists = true
+		pre.MustExist = true
 		return pre, nil
 	}
 	for list := raw; len(list) > 0; {
@@ -95,16 +95,16 @@ func (rq Request) precondition() (Precondition, error) {
 		if pre.Version == 0 {
 			pre.Version = version
 		} else {
-			pre.Others = append(pre.Others, version)
+			pre.OtherVersions = append(pre.OtherVersions, version)
 		}
 	}
 	return pre, nil
 }
 
-// On resolves the parts of the precondition that depend on the current document: which of several
+// Resolve resolves the parts of the precondition that depend on the current document: which of several
 // versions it has, and whether it exists. The document is stored under prefix and name.
-func (p Precondition) On(rq Request, prefix, name string) (Precondition, error) {
-	if len(p.Others) == 0 && !p.absent {
+func (p Precondition) Resolve(rq Request, prefix, name string) (Precondition, error) {
+	if len(p.OtherVersions) == 0 && !p.mustNotExist {
 		return p, nil
 	}
 	var present uint64
@@ -119,49 +119,50 @@ func (p Precondition) On(rq Request, prefix, name string) (Precondition, error) 
 	if err != nil {
 		return p, err
 	}
-	if p.absent {
-		p.taken = present
+	if p.mustNotExist {
+		p.existingVersion = present
 	}
-	p.Version, p.Others = p.Pick(present), nil
+	p.Version, p.OtherVersions = p.ExpectedVersion(present), nil
 	return p, nil
 }
 
-// Pick returns the current version if it is one of the requested versions, and otherwise one that
-// will not match.
-func (p Precondition) Pick(present uint64) uint64 {
-	if slices.Contains(p.Others, present) {
+// ExpectedVersion returns the single version that the write must require. That is present, the document's current
+// version, if If-Match lists it. Otherwise it is a version that will not match.
+func (p Precondition) ExpectedVersion(present uint64) uint64 {
+	if slices.Contains(p.OtherVersions, present) {
 		return present
 	}
 	return p.Version
 }
 
-// Mode returns the put mode under the precondition.
-func (p Precondition) Mode(mode storage.PutMode) (storage.PutMode, error) {
+// PutMode returns the put mode that the precondition implies: Update for If-Match: *, Create for If-None-Match: *, and
+// otherwise mode. It fails if the header contradicts mode.
+func (p Precondition) PutMode(mode storage.PutMode) (storage.PutMode, error) {
 	switch {
-	case p.Exists && mode == storage.Create:
+	case p.MustExist && mode == storage.Create:
 		return mode, model.Errorf(model.CodeFailedPrecondition, "header If-Match: * needs an existing resource, and this request creates one")
-	case p.absent && mode == storage.Update:
+	case p.mustNotExist && mode == storage.Update:
 		return mode, model.Errorf(model.CodeFailedPrecondition, "header If-None-Match: * requires that the resource does not exist, but this request updates one")
-	case p.Exists:
+	case p.MustExist:
 		return storage.Update, nil
-	case p.absent:
+	case p.mustNotExist:
 		return storage.Create, nil
 	}
 	return mode, nil
 }
 
-// Explain turns "not found" into the 412 for If-Match: *, and "exists" into the 412 for
-// If-None-Match: *.
-func (p Precondition) Explain(err error) error {
+// TranslateError turns the store's error into 412 Precondition Failed where a header caused it: "not found" for
+// If-Match: *, and "already exists" for If-None-Match: *.
+func (p Precondition) TranslateError(err error) error {
 	e := AsModelError(err)
-	if p.taken != 0 && e.Code == model.CodeConflict {
+	if p.existingVersion != 0 && e.Code == model.CodeConflict {
 		return &model.Error{
 			Code:    model.CodeFailedPrecondition,
-			Message: fmt.Sprintf("header If-None-Match: * requires that the resource does not exist, but it exists with resource version %d", p.taken), Err: err,
+			Message: fmt.Sprintf("header If-None-Match: * requires that the resource does not exist, but it exists with resource version %d", p.existingVersion), Err: err,
 		}
 	}
 	// A not_found that names a field refers to some other missing object.
-	if p.Exists && e.Code == model.CodeNotFound && len(e.Problems) == 0 {
+	if p.MustExist && e.Code == model.CodeNotFound && len(e.Problems) == 0 {
 		return &model.Error{Code: model.CodeFailedPrecondition, Message: "header If-Match: * needs an existing resource: " + e.Message, Err: err}
 	}
 	return err

@@ -26,20 +26,21 @@ func newPublicAddress(setting string) PublicAddress {
 	return PublicAddress{Origin: o, prefix: strings.TrimRight(u.EscapedPath(), "/")}
 }
 
-// CutPrefix strips the configured prefix from a request if the proxy left it in place. It also
+// StripPathPrefix strips the configured prefix from a request if the proxy left it in place. It also
 // strips extra leading slashes that proxies and clients add: //readyz would be parsed as the root
 // of a host named readyz.
-func (n *Node) CutPrefix(ctx *fasthttp.RequestCtx) {
+func (n *Node) StripPathPrefix(ctx *fasthttp.RequestCtx) {
 	sent := ctx.Request.Header.RequestURI()
-	if path := n.OwnPath(sent); len(path) != len(sent) {
+	if path := n.PathWithoutPrefix(sent); len(path) != len(sent) {
 		ctx.Request.SetRequestURI(string(path))
 	}
 }
 
-// OwnPath returns what CutPrefix makes of a request's target.
-func (n *Node) OwnPath(sent []byte) []byte {
+// PathWithoutPrefix returns a request target without the configured path prefix and without extra leading slashes, see
+// StripPathPrefix.
+func (n *Node) PathWithoutPrefix(sent []byte) []byte {
 	path := oneSlash(sent)
-	if rest, found := bytes.CutPrefix(path, []byte(n.Public.prefix)); found && n.Public.prefix != "" {
+	if rest, found := bytes.CutPrefix(path, []byte(n.PublicAddress.prefix)); found && n.PublicAddress.prefix != "" {
 		switch {
 		case len(rest) == 0 || rest[0] == '?':
 			path = append([]byte{'/'}, rest...)
@@ -63,34 +64,35 @@ var headerForwardedPrefix = []byte("X-Forwarded-Prefix")
 // maxPrefixBytes limits the path prefix that a proxy adds.
 const maxPrefixBytes = 256
 
-// Prefix returns the path prefix as the client sees it, without a trailing slash.
-func (rq Request) Prefix() string {
-	if rq.Node.Public.prefix != "" {
-		return rq.Node.Public.prefix
+// PathPrefix returns the path prefix under which the client reaches this server, without a trailing slash. It comes
+// from the public URL, or else from X-Forwarded-Prefix.
+func (rq Request) PathPrefix() string {
+	if rq.Node.PublicAddress.prefix != "" {
+		return rq.Node.PublicAddress.prefix
 	}
 	first, _, _ := bytes.Cut(rq.Ctx.Request.Header.PeekBytes(headerForwardedPrefix), []byte(","))
 	first = bytes.TrimRight(bytes.TrimSpace(first), "/")
 	// The prefix goes into links, so it must not point to another host or terminate the link.
-	if !ValidToken(first, maxPrefixBytes) || first[0] != '/' || bytes.HasPrefix(first, []byte("//")) || bytes.ContainsAny(first, "<>\"'\\?#;") {
+	if !IsVisibleASCII(first, maxPrefixBytes) || first[0] != '/' || bytes.HasPrefix(first, []byte("//")) || bytes.ContainsAny(first, "<>\"'\\?#;") {
 		return ""
 	}
 	return string(first)
 }
 
-// ReachedAs reports whether the browser sent the request to the origin o. The name that the browser
+// WasSentTo reports whether the browser sent the request to the origin o. The name that the browser
 // used is in Host, or in X-Forwarded-Host if a proxy changed Host. A page can set neither, because
 // preflights allow no forwarding headers.
 //
 // If a public address is configured, only that address and numeric addresses count. Any other name
 // could have been pointed here by an attacker (DNS rebinding).
-func (rq Request) ReachedAs(o config.Origin) bool {
-	public := rq.Node.Public.Origin
+func (rq Request) WasSentTo(o config.Origin) bool {
+	public := rq.Node.PublicAddress.Origin
 	switch {
 	case o.Host == "":
 		return false
 	case public.Text != "" && o.Host == public.Host && o.Port == public.Port:
 		return true
-	case public.Text != "" && !o.Numeric():
+	case public.Text != "" && !o.IsIPAddress():
 		return false
 	}
 	h := &rq.Ctx.Request.Header
@@ -110,9 +112,9 @@ func (rq Request) ReachedAs(o config.Origin) bool {
 	return false
 }
 
-// ConsoleBelow returns the console's path relative to the API, without a trailing slash.
-func (n *Node) ConsoleBelow() string {
-	if n.Pages == "" {
+// ConsoleBasePath returns the console's path relative to the API, without a trailing slash.
+func (n *Node) ConsoleBasePath() string {
+	if n.StaticDir == "" {
 		return ""
 	}
 	return strings.TrimSuffix(ConsolePath, "/")

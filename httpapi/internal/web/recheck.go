@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// allowedRead is a read by a caller whose rights may have changed since authentication. It is
-// pooled together with the function that it passes to the store.
+// allowedRead wraps a read of the store, to check the caller's rights again: they may have changed since
+// authentication. It is pooled together with run, the function that it passes to the store.
 type allowedRead struct {
 	rq     Request
 	Caller *identity.Caller
@@ -31,45 +31,46 @@ var allowedReads = sync.Pool{New: func() any {
 
 // read checks the caller's rights in the view, and then runs the actual read.
 func (a *allowedRead) read(r storage.Reader) error {
-	now, err := a.rq.stillMay(r, a.Caller)
+	now, err := a.rq.reauthorizeInView(r, a.Caller)
 	if err != nil {
 		return err
 	}
 	if a.rq.Route.Resource == access.Access {
 		return a.fn(r) // the handler filters projects with governs
 	}
-	return a.fn(a.rq.Node.Shown(r, now))
+	return a.fn(a.rq.Node.VisibleTo(r, now))
 }
 
 // recheckFailed returns the error for a caller whose credentials could not be confirmed.
 func (rq Request) recheckFailed(err error) error {
-	if !identity.Refused(err) {
+	if !identity.IsCredentialRejected(err) {
 		return err
 	}
-	rq.Node.Counters.Refusals[WhyBad].Inc()
-	rq.Challenge(true)
+	rq.Node.Counters.Refusals[RefusalBadCredentials].Inc()
+	rq.SetAuthChallenge(true)
 	return Unauthenticated(err)
 }
 
-// stillMay returns the caller with the rights found in a view. It returns an error if the caller
-// has lost the required right.
-func (rq Request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Caller, error) {
-	now, err := rq.Node.Guard.Renewed(r, c)
+// reauthorizeInView returns the caller with the rights that are stored in the view r. It returns an error if the caller
+// has lost the permission that the route requires.
+func (rq Request) reauthorizeInView(r storage.Reader, c *identity.Caller) (*identity.Caller, error) {
+	now, err := rq.Node.Authenticator.RecheckInView(r, c)
 	if err != nil {
 		return nil, rq.recheckFailed(err)
 	}
 	if now == c {
 		return now, nil // already checked
 	}
-	if err := rq.May(now, rq.Route); err != nil {
-		rq.Node.Counters.Refusals[WhyNoRight].Inc()
+	if err := rq.Authorize(now, rq.Route); err != nil {
+		rq.Node.Counters.Refusals[RefusalNoPermission].Inc()
 		return nil, err
 	}
 	return now, nil
 }
 
-// asAllowed makes a read check the caller's rights first, if necessary. release must be called.
-func (rq Request) asAllowed(fn func(storage.Reader) error) (run func(storage.Reader) error, release func()) {
+// withAuthorization wraps the read fn so that it first checks the caller's rights again, if the route and the auth mode
+// require that. Call release after the read.
+func (rq Request) withAuthorization(fn func(storage.Reader) error) (run func(storage.Reader) error, release func()) {
 	if rq.Route == nil || rq.Route.Resource != access.Access && AuthMode(rq) != config.AuthEnforce {
 		return fn, nothing
 	}
@@ -115,20 +116,20 @@ func (rq Request) missing(r *ServedRoute) error {
 	return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
 }
 
-// AllowedWatcher is a watcher that stops when its caller loses the required right.
-type AllowedWatcher struct {
+// AuthorizedWatcher is a watcher that stops when its caller loses the required right.
+type AuthorizedWatcher struct {
 	storage.Watcher
-	allowed Standing
+	allowed Authorization
 }
 
-// Follow opens a watcher for the duration of a request.
-func (rq Request) Follow(ctx context.Context, since uint64, kinds ...storage.Kind) (*AllowedWatcher, error) {
+// OpenWatcher opens a watcher for the duration of a request.
+func (rq Request) OpenWatcher(ctx context.Context, since uint64, kinds ...storage.Kind) (*AuthorizedWatcher, error) {
 	watcher, err := rq.Node.Store.Watch(ctx, storage.WatchOptions{Since: since, Kinds: append(kinds, storage.KindAccess), Moves: rq.Node.IsTenant(CallerOf(rq.Ctx))})
 	if err != nil {
 		return nil, err
 	}
-	w := &AllowedWatcher{watcher, rq.Standing()}
-	// The right may have been revoked before the watcher could see that.
+	w := &AuthorizedWatcher{watcher, rq.Authorization()}
+	// Check the caller's permission again: it may have been revoked before the watcher was opened.
 	if err := w.allowed.Check(ctx); err != nil {
 		w.Close()
 		return nil, err
@@ -137,64 +138,66 @@ func (rq Request) Follow(ctx context.Context, since uint64, kinds ...storage.Kin
 }
 
 // Next implements storage.Watcher.
-func (w *AllowedWatcher) Next(ctx context.Context) ([]storage.Event, uint64, error) {
+func (w *AuthorizedWatcher) Next(ctx context.Context) ([]storage.Event, uint64, error) {
 	events, index, err := w.Watcher.Next(ctx)
 	if err == nil {
 		err = w.allowed.Check(ctx)
 	}
 	if err == nil && w.allowed.Caller != nil && w.allowed.node.IsTenant(w.allowed.Caller) {
-		events = slices.DeleteFunc(slices.Clone(events), func(e storage.Event) bool { return !w.allowed.Sees(e) })
+		events = slices.DeleteFunc(slices.Clone(events), func(e storage.Event) bool { return !w.allowed.MaySee(e) })
 	}
 	return events, index, err
 }
 
-// Standing is a caller's right to an operation that continues after the handler has returned.
-type Standing struct {
+// Authorization is a caller's permission to use a route. Operations that continue after the handler has returned, such
+// as streams, keep it to check the permission again.
+type Authorization struct {
 	node   *Node
 	Caller *identity.Caller
 	route  *ServedRoute
 }
 
-// Standing returns the right under which the request was admitted.
-func (rq Request) Standing() Standing {
+// Authorization returns the caller's permission for this request's route, for later checks. If auth is not enforced, it
+// returns the zero value, which allows everything.
+func (rq Request) Authorization() Authorization {
 	if AuthMode(rq) != config.AuthEnforce {
-		return Standing{}
+		return Authorization{}
 	}
-	return Standing{rq.Node, CallerOf(rq.Ctx), rq.Route}
+	return Authorization{rq.Node, CallerOf(rq.Ctx), rq.Route}
 }
 
-// Until returns when the credential expires; zero means never.
-func (a *Standing) Until() time.Time {
+// ExpiresAt returns when the credential expires; zero means never.
+func (a *Authorization) ExpiresAt() time.Time {
 	if a.Caller == nil {
 		return time.Time{}
 	}
-	return a.Caller.Until
+	return a.Caller.ExpiresAt
 }
 
-// Check rechecks the right in this node's applied state, so that nothing newer than a revocation is
-// sent.
-func (a *Standing) Check(ctx context.Context) error {
+// Check verifies against this node's applied state that the caller still has the permission, so that no data newer than
+// a revocation is sent.
+func (a *Authorization) Check(ctx context.Context) error {
 	if a.Caller == nil {
 		return nil
 	}
-	now, err := a.node.Guard.Current(ctx, a.Caller)
+	now, err := a.node.Authenticator.Recheck(ctx, a.Caller)
 	return a.renew(now, err)
 }
 
 // checkIn is like Check, but uses the given view.
-func (a *Standing) checkIn(r storage.Reader) error {
+func (a *Authorization) checkIn(r storage.Reader) error {
 	if a.Caller == nil {
 		return nil
 	}
-	now, err := a.node.Guard.Renewed(r, a.Caller)
+	now, err := a.node.Authenticator.RecheckInView(r, a.Caller)
 	return a.renew(now, err)
 }
 
-// renew stores the caller's current rights. It returns an error if the caller has lost this right,
-// or if the set of visible projects has changed.
-func (a *Standing) renew(now *identity.Caller, err error) error {
+// renew stores the caller's current rights. It returns an error if the caller has lost the permission for the route, or
+// if the set of visible projects has changed.
+func (a *Authorization) renew(now *identity.Caller, err error) error {
 	if err != nil {
-		if identity.Refused(err) {
+		if identity.IsCredentialRejected(err) {
 			return Unauthenticated(err)
 		}
 		return err
@@ -210,5 +213,7 @@ func (a *Standing) renew(now *identity.Caller, err error) error {
 	return nil
 }
 
-// Sees reports whether the client may see a change.
-func (a *Standing) Sees(e storage.Event) bool { return a.Caller == nil || a.node.sees(a.Caller, e) }
+// MaySee reports whether the client may see a change.
+func (a *Authorization) MaySee(e storage.Event) bool {
+	return a.Caller == nil || a.node.sees(a.Caller, e)
+}

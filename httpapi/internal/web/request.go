@@ -20,14 +20,17 @@ const MaxNameBytes = 512
 type Request struct {
 	Node *Node
 	Ctx  *fasthttp.RequestCtx
-	// Param is the only path parameter, if the request bypassed the router.
-	Param string
-	// Asked records which parameters the handler knows. It is set for writes with a query.
-	Asked *askedParameters
-	// Route is the operation. It is set once the request is admitted.
+	// FastPathParam is the route's single path parameter, still escaped, if the request took the fast path that
+	// bypasses the router. Otherwise it is "".
+	FastPathParam string
+	// KnownParameters records which query parameters the handler has read. It is set only for writes that have a query
+	// string.
+	KnownParameters *knownParameters
+	// Route is the API operation that the request calls. It is set once the middleware has admitted the request.
 	Route *ServedRoute
-	// Share is the caller's share, or nil if shares are not tracked for this request.
-	Share *Share
+	// Usage tracks the caller's use of this node for the per-caller limits. It is nil if usage is not tracked for this
+	// request.
+	Usage *CallerUsage
 	// Span is the request's span, or nil if it is not traced.
 	Span *tracing.Span
 }
@@ -37,16 +40,16 @@ func (rq Request) ID() string {
 	return string(rq.Ctx.Response.Header.PeekBytes(HeaderRequestID))
 }
 
-// Deadline returns a context that is canceled after timeout, or when the server has shut down. The
+// TimeoutContext returns a context that is canceled after timeout, or when the server has shut down. The
 // caller must call Release.
-func (rq Request) Deadline(timeout time.Duration) *DeadlineContext {
+func (rq Request) TimeoutContext(timeout time.Duration) *DeadlineContext {
 	return newDeadlineContext(rq.Node.Base, time.Now().Add(timeout))
 }
 
 // PathParam returns a decoded path parameter: a single segment that is safe as
 // a name. Errors name the parameter.
 func (rq Request) PathParam(name string) (string, error) {
-	raw := rq.Param
+	raw := rq.FastPathParam
 	if raw == "" {
 		raw, _ = rq.Ctx.UserValue(name).(string)
 	}
@@ -111,7 +114,7 @@ func (rq Request) Query(name string) (value string, given bool, err error) {
 	if len(rq.Ctx.URI().QueryString()) == 0 {
 		return "", false, nil
 	}
-	rq.Asked.Note(name)
+	rq.KnownParameters.Add(name)
 	for key, v := range rq.Ctx.QueryArgs().All() {
 		if string(key) != name {
 			continue
@@ -130,7 +133,7 @@ func (rq Request) Query(name string) (value string, given bool, err error) {
 	return value, given, nil
 }
 
-// QueryBool reads true or false; absent is false.
+// QueryBool reads a boolean query parameter. An absent parameter is false, and one without a value is true.
 func (rq Request) QueryBool(name string) (value, given bool, err error) {
 	text, given, err := rq.Query(name)
 	if err != nil || !given {
@@ -171,7 +174,8 @@ func (rq Request) QueryIndex(name string) (uint64, error) {
 	return n, nil
 }
 
-// QueryName reads a value that is compared with names.
+// QueryName reads a query parameter whose value must be a valid name (see CheckName). It returns "" if the parameter is
+// absent or empty.
 func (rq Request) QueryName(name string) (string, error) {
 	text, given, err := rq.Query(name)
 	if err != nil || !given || text == "" {
@@ -183,8 +187,8 @@ func (rq Request) QueryName(name string) (string, error) {
 	return text, nil
 }
 
-// RefuseEmpty refuses parameters that are given without a value. Use it for a parameter that limits
-// a deletion or selects a target: a client whose variable is not set must not get the default.
+// RefuseEmpty refuses query parameters that are given without a value. Use it for a parameter that limits a deletion or
+// selects a target, so that a script with an unset variable gets an error instead of the default behavior.
 func (rq Request) RefuseEmpty(names ...string) error {
 	for _, name := range names {
 		text, given, err := rq.Query(name)
@@ -198,8 +202,8 @@ func (rq Request) RefuseEmpty(names ...string) error {
 	return nil
 }
 
-// QueryWait reads a duration such as 30s, or a number of seconds, capped by
-// configuration. Absent is 0.
+// QueryWait reads ?wait=, which is a duration such as 30s or a number of seconds, and caps it at Config.MaxWait. It
+// returns 0 if the parameter is absent.
 func (rq Request) QueryWait() (time.Duration, error) {
 	const name = "wait"
 	text, given, err := rq.Query(name)
@@ -244,7 +248,7 @@ func (rq Request) ReadOptions() (storage.ReadOptions, error) {
 
 // View reads from the store and sets the headers that report how fresh the response is.
 func (rq Request) View(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
-	info, err := rq.Look(opts, fn)
+	info, err := rq.ViewWithoutHeaders(opts, fn)
 	if err == nil {
 		rq.setReadHeaders(opts, info)
 	}
@@ -270,27 +274,27 @@ func (rq Request) Read(fn func(storage.Reader) error) error {
 	return err
 }
 
-// Look is like View, but sets no headers. Use it for data that is not part of the response.
-func (rq Request) Look(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
+// ViewWithoutHeaders is like View, but sets no headers. Use it for data that is not part of the response.
+func (rq Request) ViewWithoutHeaders(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	if err := rq.Node.startedFor(opts); err != nil {
 		return storage.ReadInfo{}, err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
-	fn, release := rq.asAllowed(fn)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
+	fn, release := rq.withAuthorization(fn)
 	info, err := rq.Node.Store.View(ctx, opts, fn)
 	release()
 	ctx.Release()
 	return info, err
 }
 
-// maxAny limits the values of one multi-valued parameter.
-const maxAny = 64
+// maxQueryValues limits the values of one multi-valued parameter.
+const maxQueryValues = 64
 
-// QueryAny reads a multi-valued parameter: ?tags=a&tags=b,c means any of a, b and c. Empty values
+// QueryList reads a multi-valued parameter: ?tags=a&tags=b,c means any of a, b and c. Empty values
 // are ignored.
-func (rq Request) QueryAny(name string) ([]string, error) {
+func (rq Request) QueryList(name string) ([]string, error) {
 	var found []string
-	rq.Asked.Note(name)
+	rq.KnownParameters.Add(name)
 	for key, value := range rq.Ctx.QueryArgs().All() {
 		if string(key) != name {
 			continue
@@ -305,8 +309,8 @@ func (rq Request) QueryAny(name string) ([]string, error) {
 				continue
 			case strings.ContainsRune(one, 0):
 				return nil, InvalidField(name, "query parameter %s must not contain NUL", name)
-			case len(found) == maxAny:
-				return nil, InvalidField(name, "query parameter %s has more than %d values", name, maxAny)
+			case len(found) == maxQueryValues:
+				return nil, InvalidField(name, "query parameter %s has more than %d values", name, maxQueryValues)
 			}
 			found = append(found, one)
 		}

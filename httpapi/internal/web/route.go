@@ -20,29 +20,31 @@ type Route struct {
 	Traits   Trait
 }
 
-// Trait is a set of ways in which the middleware treats a route differently from others.
+// Trait is a set of flags that make the middleware treat a route specially.
 type Trait uint8
 
 const (
 	// ForTenants lets callers use the route if they have rights in only some projects. All other
 	// routes require a role for all projects, even those that would reveal nothing.
 	ForTenants Trait = 1 << iota
-	// OneView marks a route that reads the store only once, in the view that it responds from. Its
-	// callers need no separate lookup beforehand.
-	OneView
+	// SingleRead marks a route whose handler reads the store exactly once, and responds from that view. The caller's
+	// rights are checked in the same view, so the middleware need not look them up beforehand.
+	SingleRead
 	// HealthCheck marks a route that is never refused because of load. It is neither traced nor
 	// audited as a read.
 	HealthCheck
-	// AuditBackup marks a route that saves or restores the whole state, or uses the backups of objects.
+	// AuditBackup marks a route, for the audit log, as one that saves or restores the whole state, or uses the backups
+	// of objects.
 	AuditBackup
-	// AuditLogin marks a route that signs a user in or out.
+	// AuditLogin marks a route, for the audit log, as one that signs a user in or out.
 	AuditLogin
-	// Relayed marks a route whose work a CRM, the gateway, the compiler or another process does. It
-	// does not count towards the latency of the last hour.
+	// Relayed marks a route whose work is done by another process, such as a CRM, the gateway or the compiler. It is
+	// left out of the latency statistics of the last hour.
 	Relayed
 	// TakesDryRun marks a write that changes nothing with ?dry_run=true.
 	TakesDryRun
-	// PassesQuery marks a write that passes its query on, or ignores it. Writes with neither trait refuse a dry run.
+	// PassesQuery marks a write that forwards its query string to another service, or ignores it. A write that has
+	// neither PassesQuery nor TakesDryRun refuses a request for a dry run.
 	PassesQuery
 )
 
@@ -57,7 +59,7 @@ type ServedRoute struct {
 	Operation string
 }
 
-// Serve joins a route with its metrics.
-func Serve(rt Route, m *RouteMetrics) *ServedRoute {
+// NewServedRoute joins a route with its metrics.
+func NewServedRoute(rt Route, m *RouteMetrics) *ServedRoute {
 	return &ServedRoute{Route: rt, Metrics: m, Operation: rt.Method + " " + rt.Path}
 }

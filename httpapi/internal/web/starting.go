@@ -9,11 +9,10 @@ import (
 // until the store is usable, and "" forever after. It must not block.
 type starter interface{ Starting() string }
 
-// Started refuses requests that this node can serve only after it has started. Clients can use
-// other nodes, and should not wait for this one until their deadline. A node that was serving and
-// lost its leader holds requests instead, because an election finishes sooner than a client
-// retries.
-func (n *Node) Started() error {
+// CheckStarted returns an "unavailable" error while this node's store is still starting, so that clients try another
+// node instead of waiting until their deadline. In contrast, a node that has started and then loses its leader makes
+// requests wait, because an election finishes sooner than a client retries.
+func (n *Node) CheckStarted() error {
 	if n.starting == nil {
 		return nil
 	}
@@ -23,10 +22,10 @@ func (n *Node) Started() error {
 	return nil
 }
 
-// startedFor is like Started, for a read. A stale read of the local state is always possible.
+// startedFor is like CheckStarted, for a read. It never refuses a stale read, which needs only the local state.
 func (n *Node) startedFor(opts storage.ReadOptions) error {
 	if opts.Consistency == storage.Stale {
 		return nil
 	}
-	return n.Started()
+	return n.CheckStarted()
 }

@@ -44,9 +44,9 @@ var statusOf = map[model.Code]int{
 	CodeNotImplemented:       fasthttp.StatusNotImplemented,
 }
 
-// Status returns the HTTP status for a code. A code that is missing from the table is a bug, and
+// HTTPStatus returns the HTTP status for a code. A code that is missing from the table is a bug, and
 // gets 500.
-func Status(code model.Code) int {
+func HTTPStatus(code model.Code) int {
 	if s, ok := statusOf[code]; ok {
 		return s
 	}

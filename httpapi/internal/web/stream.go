@@ -10,11 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/conns"
 )
 
-// AnswerStream responds with a body of unknown length, and closes it. The body extends the write
-// deadline as it progresses.
+// AnswerStream responds with a body of unknown length, and closes the body afterwards. The body must extend the
+// connection's write deadline as it is read.
 //
-// By default, proxies use HTTP/1.0 for their backends. It has no chunks, so the body ends when the
-// connection closes. If the body breaks off, the connection is reset so that the body does not look
+// By default, proxies use HTTP/1.0 for their backends. HTTP/1.0 has no chunked encoding, so the body ends when the
+// connection closes. If reading or sending the body fails, the connection is reset so that the body does not look
 // complete.
 func (rq Request) AnswerStream(body io.ReadCloser) error {
 	if rq.Ctx.Request.Header.IsHTTP11() || rq.Ctx.IsHead() {
@@ -22,7 +22,7 @@ func (rq Request) AnswerStream(body io.ReadCloser) error {
 		return nil
 	}
 	header, conn := &rq.Ctx.Response.Header, rq.Ctx.Conn()
-	header.SetContentLength(IdentityLength)
+	header.SetContentLength(ContentLengthUntilClose)
 	err := conn.SetWriteDeadline(time.Now().Add(rq.Node.Config.WriteTimeout))
 	if err == nil {
 		_, err = conn.Write(header.Header())
@@ -41,8 +41,8 @@ func (rq Request) AnswerStream(body io.ReadCloser) error {
 	return nil
 }
 
-// Hijack lets serve answer the request after the handler has returned, and then closes the connection. The library does
-// not close it, because the tunnel of an agent outlives its request.
+// Hijack lets serve answer the request after the handler has returned, and then closes the connection. fasthttp is
+// configured not to close hijacked connections itself, because the tunnel of an agent outlives its request.
 func Hijack(ctx *fasthttp.RequestCtx, serve func(buffered net.Conn)) {
 	ctx.HijackSetNoResponse(true)
 	ctx.Hijack(func(buffered net.Conn) {
@@ -51,9 +51,9 @@ func Hijack(ctx *fasthttp.RequestCtx, serve func(buffered net.Conn)) {
 	})
 }
 
-// FlushOld makes the library send the response to an HTTP/1.0 request immediately, even if another
-// request is queued on the same connection. AnswerStream bypasses the library's buffer.
-func (rq Request) FlushOld() {
+// FlushIfHTTP10 makes fasthttp send the response to an HTTP/1.0 request immediately, even if another request is queued
+// on the same connection. That keeps responses in order, because AnswerStream bypasses fasthttp's write buffer.
+func (rq Request) FlushIfHTTP10() {
 	if rq.Ctx.Request.Header.IsHTTP11() {
 		return
 	}

@@ -32,8 +32,8 @@ func (rq Request) QueryView(views ...string) (string, error) {
 	return "", InvalidField(name, "query parameter %s must be %s, not %q", name, strings.Join(views, " or "), Printable([]byte(text)))
 }
 
-// keptSummaries is the size of one cache generation; the cache holds at most two. It is somewhat
-// more than the longest page of summaries.
+// keptSummaries is the number of entries in one generation of a SummaryCache, which holds two generations (young and
+// old). It is somewhat more than the largest page of summaries.
 const keptSummaries = 24_000
 
 // SummaryCache caches the summaries that lists and streams have returned. Building a summary
@@ -44,8 +44,8 @@ type SummaryCache struct {
 	young, old map[[sha256.Size]byte][]byte
 }
 
-// Of returns the summary of a stored deployment, as JSON. The caller must not modify it.
-func (c *SummaryCache) Of(doc []byte) ([]byte, error) {
+// SummaryOf returns the summary of a stored deployment, as JSON. The caller must not modify it.
+func (c *SummaryCache) SummaryOf(doc []byte) ([]byte, error) {
 	sum := sha256.Sum256(doc)
 	if summary := c.find(sum); summary != nil {
 		return summary, nil
@@ -80,7 +80,8 @@ func (c *SummaryCache) keep(sum [sha256.Size]byte, summary []byte) {
 	c.put(sum, summary)
 }
 
-// put is called with mu held.
+// put adds a summary to the young generation. If that is full, it first becomes the old generation. The caller must
+// hold mu.
 func (c *SummaryCache) put(sum [sha256.Size]byte, summary []byte) {
 	if c.young == nil || len(c.young) >= keptSummaries {
 		c.young, c.old = map[[sha256.Size]byte][]byte{}, c.young
@@ -88,9 +89,9 @@ func (c *SummaryCache) put(sum [sha256.Size]byte, summary []byte) {
 	c.young[sum] = summary
 }
 
-// Append renders an item of a list of summaries.
+// Append appends a separator and the summary of a stored deployment to dst. It is meant for Listing.Render.
 func (c *SummaryCache) Append(dst, doc []byte) ([]byte, error) {
-	summary, err := c.Of(doc)
+	summary, err := c.SummaryOf(doc)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ func TestSummaryCache(t *testing.T) {
 	var c SummaryCache
 	summary := func(doc string) []byte {
 		t.Helper()
-		text, err := c.Of([]byte(doc))
+		text, err := c.SummaryOf([]byte(doc))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,8 +20,8 @@ import (
 // who may read all projects gets the unfiltered reader. A tenant may call only the routes that are
 // marked ForTenants.
 
-// InSome reports whether a caller may do something in at least one project.
-func InSome(c *identity.Caller, resource access.Resource, verb access.Verb) bool {
+// AllowedInAnyProject reports whether a caller may do something in at least one project.
+func AllowedInAnyProject(c *identity.Caller, resource access.Resource, verb access.Verb) bool {
 	for _, rights := range c.Projects {
 		if rights.Has(resource, verb) {
 			return true
@@ -35,24 +35,25 @@ func mayCall(c *identity.Caller, r *ServedRoute) bool {
 	if c.Rights.Has(r.Resource, r.Verb) {
 		return true
 	}
-	// Operations that concern no documents show tenants only information about themselves.
-	return r.Has(ForTenants) && (InSome(c, r.Resource, r.Verb) || r.Scope == access.Everywhere && len(c.Projects) > 0)
+	// A tenant needs no particular right for an operation that concerns no project's documents, because such an
+	// operation shows tenants only information about themselves.
+	return r.Has(ForTenants) && (AllowedInAnyProject(c, r.Resource, r.Verb) || r.Scope == access.ScopeGlobal && len(c.Projects) > 0)
 }
 
 // IsTenant reports whether a caller sees only some projects.
 func (n *Node) IsTenant(c *identity.Caller) bool {
-	return c != nil && n.Config.Auth.RefusesStrangers() && !c.Rights.Has(access.Deployments, access.Read)
+	return c != nil && n.Config.Auth.RequiresRemoteCredentials() && !c.Rights.Has(access.Deployments, access.Read)
 }
 
-// Shown returns the part of a view that a caller may read.
-func (n *Node) Shown(r storage.Reader, c *identity.Caller) storage.Reader {
+// VisibleTo returns a reader that shows only the part of r that the caller may read.
+func (n *Node) VisibleTo(r storage.Reader, c *identity.Caller) storage.Reader {
 	if !n.IsTenant(c) {
 		return r
 	}
 	return &tenantReader{all: r, projects: c.Projects}
 }
 
-// SeesProject reports whether rights in projects make a project visible; "" means the default
+// SeesProject reports whether a caller with the given rights per project may read a project; "" means the default
 // project.
 func SeesProject(projects map[string]access.Set, project string) bool {
 	if project == model.SharedProject {
@@ -92,7 +93,8 @@ func aboutDocument(event []byte) bool {
 type tenantReader struct {
 	all      storage.Reader
 	projects map[string]access.Set
-	// owner is the last deployment that was checked, and owned is true if it is visible.
+	// owner is the key of the deployment that was checked last, and owned is true if it is visible. They cache the
+	// result of owns.
 	owner string
 	owned bool
 }
@@ -126,7 +128,8 @@ func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 	case storage.PackagePrefix, storage.DeploymentPrefix, storage.RuntimeStatePrefix:
 		return SeesProject(t.projects, storage.ProjectOf(value)), nil
 	case storage.ScriptPrefix:
-		// It belongs to its package's project, and the package may have moved since.
+		// A script belongs to its package's project. Look at the package, because it may have moved to another project
+		// since the script was stored.
 		pkg, _, _ := strings.Cut(name, "/")
 		document, err := t.all.Get(storage.PackageKey(pkg))
 		if document == nil {
@@ -142,14 +145,14 @@ func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 	case "index/":
 		return t.showsIndexed(key)
 	case storage.AccessPrefix:
-		// Tenants see the usage of their projects, but not the access rights there.
+		// Tenants see their projects and the projects' resource usage, but not the grants and tokens.
 		kind, project, _ := strings.Cut(name, "/")
 		return (kind == "projects" || kind == "usage") && SeesProject(t.projects, project), nil
 	}
 	return false, nil
 }
 
-// owns reports whether the deployment at the start of name is visible.
+// owns reports whether the tenant may see the deployment whose key is the first segment of name.
 func (t *tenantReader) owns(name string) (bool, error) {
 	owner, _, _ := strings.Cut(name, "/")
 	if owner == t.owner {
@@ -163,7 +166,7 @@ func (t *tenantReader) owns(name string) (bool, error) {
 	return t.owned, nil
 }
 
-// showsIndexed is like shows, for an index key, which names a document.
+// showsIndexed reports whether an index key is visible, which it is if the document that it points to is visible.
 func (t *tenantReader) showsIndexed(key string) (bool, error) {
 	_, name, _ := strings.Cut(key, "\x00")
 	in := func(x storage.Index) bool { return strings.HasPrefix(key, string(x)) }
@@ -183,8 +186,9 @@ func (t *tenantReader) showsIndexed(key string) (bool, error) {
 // HeaderProject names the project for new objects, and limits changes to that project.
 const HeaderProject = "X-Oprc-Project"
 
-// Projects returns the projects that a change is limited to, or "" for no limit. See storage.From.
-func (rq Request) Projects(cmd storage.Command) (string, error) {
+// ProjectLimit returns the projects in which a command may change documents, in the format of storage.From.Projects, or
+// "" for no limit.
+func (rq Request) ProjectLimit(cmd storage.Command) (string, error) {
 	switch cmd := cmd.(type) {
 	case storage.PutPackage, storage.DeletePackage, storage.PutDeployment, storage.DeleteDeployment, storage.UpdateRuntimeState, storage.PutScript, storage.Together:
 	case storage.PutAccess:
@@ -223,9 +227,9 @@ func (rq Request) Projects(cmd storage.Command) (string, error) {
 	return "," + strings.Join(writable, ","), nil
 }
 
-// Foreign returns the error for a change to an object in a project where the caller may change
+// WrongProjectError returns the error for a change to an object in a project where the caller may change
 // nothing. Unless the caller may read the object, the error is the same as if it did not exist.
-func (rq Request) Foreign(cmd storage.Command) error {
+func (rq Request) WrongProjectError(cmd storage.Command) error {
 	commands := []storage.Command{cmd}
 	if together, ok := cmd.(storage.Together); ok {
 		commands = together.Commands
@@ -247,7 +251,7 @@ func (rq Request) Foreign(cmd storage.Command) error {
 		case storage.PutScript:
 			kind, prefix = "package", storage.PackagePrefix
 		}
-		name := NameOf(command)
+		name := DocumentNameOf(command)
 		var readable, theirs bool
 		var project string
 		_, err := rq.Node.Store.View(rq.Node.Base, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
@@ -256,7 +260,7 @@ func (rq Request) Foreign(cmd storage.Command) error {
 				return err
 			}
 			project = storage.ProjectOf(document)
-			limit, err := rq.Projects(command)
+			limit, err := rq.ProjectLimit(command)
 			readable, theirs = !rq.Node.IsTenant(CallerOf(rq.Ctx)) || SeesProject(CallerOf(rq.Ctx).Projects, project), !storage.InProjects(limit, project)
 			return err
 		})
@@ -280,9 +284,9 @@ func (rq Request) Foreign(cmd storage.Command) error {
 	return model.Errorf(model.CodeConflict, "another request changed this at the same time; nothing was changed: try again")
 }
 
-// ShownUnits returns the units that a tenant may see in clusters, by both their CRM ids and our
-// ids. It returns nil if the caller may see all units.
-func (rq Request) ShownUnits() (map[string]bool, error) {
+// VisibleUnits returns the set of units that a tenant may see, keyed by both our unit ids and their CRM ids. It returns
+// nil if the caller may see all units.
+func (rq Request) VisibleUnits() (map[string]bool, error) {
 	if !rq.Node.IsTenant(CallerOf(rq.Ctx)) {
 		return nil, nil
 	}
@@ -300,9 +304,9 @@ func (rq Request) ShownUnits() (map[string]bool, error) {
 	return units, err
 }
 
-// MayHear refuses a request about a unit that the caller may not see.
-func (rq Request) MayHear(id string) error {
-	units, err := rq.ShownUnits()
+// RequireVisibleUnit returns a not_found error if the caller may not see the unit with this id.
+func (rq Request) RequireVisibleUnit(id string) error {
+	units, err := rq.VisibleUnits()
 	if err == nil && units != nil && !units[id] {
 		err = model.Errorf(model.CodeNotFound, "there is no unit %q", id)
 	}

@@ -16,27 +16,28 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// UploadKey is the key of a request's Upload among its user values.
+// UploadKey is the key under which a request keeps its *Upload in fasthttp's user values.
 type UploadKey struct{}
 
-// Upload is a request body that is read from the connection. Only silence times out.
+// Upload is a request body that is streamed from the connection instead of being buffered. The read timeout applies to
+// each pause in the data, not to the whole body.
 type Upload struct {
 	conn net.Conn
 	body io.Reader
-	// size is negative for a body in chunks. read counts the bytes so far.
+	// size is the body's length, or negative for a chunked body. read counts the bytes read so far.
 	size, read int64
 	// waits is true while the client waits for 100 Continue.
 	waits bool
 	// ended is true once the body was read to its end, or failed.
 	ended bool
 	cfg   *Config
-	// The whole body may take limit, which lasts until end.
+	// limit is the time allowed for the whole body, and end is the resulting deadline.
 	limit time.Duration
 	end   time.Time
 }
 
-// NewUpload returns the body of this size that follows on a connection. waits is true if the client
-// waits for 100 Continue.
+// NewUpload returns an Upload that reads a body of the given size from conn; a negative size means a chunked body.
+// waits is true if the client waits for 100 Continue.
 func NewUpload(conn net.Conn, size int64, waits bool, cfg *Config) *Upload {
 	u := &Upload{conn: conn, body: io.LimitReader(conn, size), size: size, waits: waits, cfg: cfg}
 	if size < 0 {
@@ -45,8 +46,8 @@ func NewUpload(conn net.Conn, size int64, waits bool, cfg *Config) *Upload {
 	return u
 }
 
-// UploadBody returns the body of an upload, and its size or a negative number. It must arrive within
-// limit.
+// UploadBody returns the body of an upload and its size, which is negative if it is unknown. The whole body must arrive
+// within limit.
 func (rq Request) UploadBody(limit time.Duration) (io.Reader, int64) {
 	if u, ok := rq.Ctx.UserValue(UploadKey{}).(*Upload); ok {
 		u.limit, u.end = limit, time.Now().Add(limit)
@@ -63,7 +64,7 @@ func (u *Upload) Read(p []byte) (int, error) {
 		u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
 		_, _ = io.WriteString(u.conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read fails too
 	}
-	u.conn.SetReadDeadline(Within(u.cfg.ReadTimeout, u.end))
+	u.conn.SetReadDeadline(CappedDeadline(u.cfg.ReadTimeout, u.end))
 	n, err := u.body.Read(p)
 	u.read += int64(n)
 	u.ended = err != nil
@@ -94,7 +95,7 @@ func (u *Upload) Respond(response *fasthttp.Response) {
 	}
 }
 
-// Within returns the deadline after a pause, but not later than end.
-func Within(pause time.Duration, end time.Time) time.Time {
+// CappedDeadline returns the time pause from now, or end if that is earlier.
+func CappedDeadline(pause time.Duration, end time.Time) time.Time {
 	return time.Now().Add(min(pause, time.Until(end)))
 }

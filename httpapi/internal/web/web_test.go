@@ -44,7 +44,7 @@ func TestStatusTableIsTotal(t *testing.T) {
 	if diff := cmp.Diff(want, statusOf); diff != "" {
 		t.Errorf("status table (-want +got):\n%s", diff)
 	}
-	if got := Status("never heard of"); got != 500 {
+	if got := HTTPStatus("never heard of"); got != 500 {
 		t.Errorf("status of an unknown code %d, want 500", got)
 	}
 }
@@ -53,13 +53,13 @@ func TestRequestIDOfKey(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("k", maxKeyBytes)
 	ids := map[string]string{
-		"plain":      RequestID("abc", ""),
-		"part":       RequestID("abc", "deployment d"),
-		"other part": RequestID("abc", "deployment e"),
-		"long":       RequestID(long, ""),
-		"longer":     RequestID(long[1:]+"x", ""),
+		"plain":      CommandID("abc", ""),
+		"part":       CommandID("abc", "deployment d"),
+		"other part": CommandID("abc", "deployment e"),
+		"long":       CommandID(long, ""),
+		"longer":     CommandID(long[1:]+"x", ""),
 	}
-	if got := RequestID("", "x"); got != "" {
+	if got := CommandID("", "x"); got != "" {
 		t.Errorf("id without a key %q, want none", got)
 	}
 	if got, want := ids["plain"], "k:abc"; got != want {

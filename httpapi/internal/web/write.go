@@ -24,16 +24,15 @@ func (rq Request) IdempotencyKey() (string, error) {
 	if raw == nil {
 		return "", nil
 	}
-	if !ValidToken(raw, maxKeyBytes) {
+	if !IsVisibleASCII(raw, maxKeyBytes) {
 		return "", InvalidField(headerIdempotency, "header %s must be 1 to %d bytes of visible ASCII", headerIdempotency, maxKeyBytes)
 	}
 	return string(raw), nil
 }
 
-// RequestID derives a command's id from the client's key, so the same key always gives the same id.
-// part distinguishes the commands of one request. Without a key the id is empty, and the store
-// generates one.
-func RequestID(key, part string) string {
+// CommandID derives a command's id from the client's Idempotency-Key, so the same key always gives the same id. part
+// distinguishes the commands of one request. Without a key the id is empty, and the store generates one.
+func CommandID(key, part string) string {
 	switch {
 	case key == "":
 		return ""
@@ -44,7 +43,7 @@ func RequestID(key, part string) string {
 	return "h:" + hex.EncodeToString(sum[:])
 }
 
-// PutOptions reads the headers that every put understands.
+// PutOptions reads the headers that every put supports: Idempotency-Key, If-Match and If-None-Match.
 func (rq Request) PutOptions() (key string, pre Precondition, err error) {
 	if key, err = rq.IdempotencyKey(); err != nil {
 		return "", pre, err
@@ -53,9 +52,9 @@ func (rq Request) PutOptions() (key string, pre Precondition, err error) {
 	return key, pre, err
 }
 
-// WriteOptions reads the headers that every other write understands.
+// WriteOptions is like PutOptions, for writes that change an existing resource. It refuses If-None-Match.
 func (rq Request) WriteOptions() (key string, pre Precondition, err error) {
-	if key, pre, err = rq.PutOptions(); err == nil && pre.absent {
+	if key, pre, err = rq.PutOptions(); err == nil && pre.mustNotExist {
 		err = InvalidField("If-None-Match", "header If-None-Match is not supported here: this request changes an existing resource")
 	}
 	return key, pre, err
@@ -66,25 +65,25 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 	if err := rq.CheckSpelling(); err != nil {
 		return storage.Result{}, err
 	}
-	if err := rq.Node.Started(); err != nil {
+	if err := rq.Node.CheckStarted(); err != nil {
 		return storage.Result{}, err
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
-	rq.IsAbout(NameOf(cmd))
+	rq.SetAuditName(DocumentNameOf(cmd))
 	// gofail: var writeBefore struct{}
 	from := rq.commandOrigin(cmd)
 	var err error
-	if from.Projects, err = rq.Projects(cmd); err != nil {
+	if from.Projects, err = rq.ProjectLimit(cmd); err != nil {
 		return storage.Result{}, err
 	}
 	if from.Projects != "" && id != "" {
-		id = RequestID(id, "of "+from.By.By) // keys are scoped to the caller
+		id = CommandID(id, "of "+from.By.By) // keys are scoped to the caller
 	}
 	res, err := rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
 	for err != nil && from.AccessIndex > 0 && res.Code == model.CodeUnavailable {
-		if from.AccessIndex, err = rq.allowedAnew(ctx, from.AccessIndex); err == nil {
-			from.Projects, err = rq.Projects(cmd)
+		if from.AccessIndex, err = rq.reauthorize(ctx, from.AccessIndex); err == nil {
+			from.Projects, err = rq.ProjectLimit(cmd)
 		}
 		if err == nil {
 			res, err = rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
@@ -94,7 +93,7 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 		rq.SetIndex(res.Index)
 	}
 	if res.Code == model.CodeForbidden && len(res.Problems) == 0 { // with a problem, the cause is a project limit instead
-		return res, rq.Foreign(cmd)
+		return res, rq.WrongProjectError(cmd)
 	}
 	if err != nil {
 		// A store's error states whether the write may have happened. A bare context error does
@@ -112,14 +111,14 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 	return res, nil
 }
 
-// RecordEvent stores an event about a change that the request has made, with the time, the request and its caller. It
-// reports whether that has succeeded. The change stays either way.
+// RecordEvent stores an event about a change that the request has made, and adds the time, the request id and the
+// caller to it. It reports whether the event was stored. A failure does not undo the change.
 func (rq Request) RecordEvent(event model.Event) bool {
 	event.At, event.RequestID = time.Now().UTC(), rq.ID()
 	if caller := CallerOf(rq.Ctx); caller != nil {
 		event.ChangedBy = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
 	}
-	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
+	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.LiveConfig.Load().RequestTimeout)
 	defer cancel()
 	_, err := rq.Node.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}})
 	if err != nil {
@@ -128,8 +127,8 @@ func (rq Request) RecordEvent(event model.Event) bool {
 	return err == nil
 }
 
-// OutcomeWord returns the status field of the response to a put.
-func OutcomeWord(o storage.Outcome) string {
+// OutcomeText returns the status field of the response to a put.
+func OutcomeText(o storage.Outcome) string {
 	switch o {
 	case storage.Created:
 		return "created"
@@ -148,29 +147,29 @@ func CreatedOr200(o storage.Outcome) int {
 	return fasthttp.StatusOK
 }
 
-// CatchUp is how long a read of the clusters waits for the inventory to reach this node's applied
-// index, so that the response can report that index. It normally takes microseconds.
-const CatchUp = 100 * time.Millisecond
+// ClusterViewTimeout is how long a read of the clusters waits for this node's in-memory view of them to reach the
+// applied index, so that the response can report that index. The wait normally takes microseconds.
+const ClusterViewTimeout = 100 * time.Millisecond
 
-// SeeWrite waits briefly until this node's view of the clusters includes a write. The write has
-// succeeded either way.
-func (n *Node) SeeWrite(index uint64) {
-	ctx, cancel := context.WithTimeout(n.Base, CatchUp)
+// WaitForWriteInClusterView waits briefly until this node's in-memory view of the clusters reflects the write at index.
+// A timeout is only logged, because the write has succeeded either way.
+func (n *Node) WaitForWriteInClusterView(index uint64) {
+	ctx, cancel := context.WithTimeout(n.Base, ClusterViewTimeout)
 	defer cancel()
 	if err := n.Clusters.WaitFor(ctx, index); err != nil {
 		n.Logger.Debug("the view of the clusters is behind a write", "index", index, "err", err)
 	}
 }
 
-// MaxChanges limits the attempts to read, change and store a document that others change
+// MaxUpdateAttempts limits the attempts to read, change and store a document that others change
 // concurrently. The dispatcher writes a deployment about ten times in a row when it replaces a unit,
 // and each of those writes can cost an attempt.
-const MaxChanges = 32
+const MaxUpdateAttempts = 32
 
-// ChangeID returns the id of a command that changes one version of a document. A later version gets
+// UpdateCommandID returns the id of a command that changes one version of a document. A later version gets
 // a new id, because the earlier change has already been applied or refused.
-func ChangeID(key, what string, version uint64) string {
-	return RequestID(key, what+"@"+strconv.FormatUint(version, 10))
+func UpdateCommandID(key, what string, version uint64) string {
+	return CommandID(key, what+"@"+strconv.FormatUint(version, 10))
 }
 
 // IsEditable reports whether a resource is a kind of document that users write.
@@ -178,14 +177,14 @@ func IsEditable(resource access.Resource) bool {
 	return resource == access.Packages || resource == access.Deployments || resource == access.Clusters
 }
 
-// countWrite adds an accepted command to the changes of the last hour.
+// countWrite counts an accepted command in the statistics of the last hour, unless it changed nothing.
 func (rq Request) countWrite(res storage.Result) {
 	if res.Duplicate || res.Outcome == storage.Unchanged {
 		return
 	}
-	rq.Node.Trends.Changed()
+	rq.Node.Trends.CountWrite()
 	if rq.Route != nil && IsEditable(rq.Route.Resource) {
-		rq.Node.Trends.Edited()
+		rq.Node.Trends.CountEdit()
 	}
 }
 

@@ -32,13 +32,13 @@ const (
 	State
 	// Access covers the access rights themselves.
 	Access
-	// Insides are a node's diagnostics: settings, log lines, profiles.
-	Insides
+	// Diagnostics covers a node's settings, log lines and profiles.
+	Diagnostics
 	// Logs are the logs of the deployments' pods. They may contain user data.
 	Logs
 	// Objects are the objects in the deployments' data grids, also through the platform's gateway.
 	Objects
-	// Kubernetes is the whole API of each site that has consented.
+	// Kubernetes is the whole Kubernetes API of each site that has opted in to such access.
 	Kubernetes
 	// Publications are the files of objects that go to sites.
 	Publications
@@ -59,12 +59,12 @@ const (
 type Scope uint8
 
 const (
-	// Everywhere is for objects that belong to no project. It requires a grant for all projects.
-	Everywhere Scope = iota
-	// One is the document named in the path.
-	One
-	// Many is all documents that the caller may read.
-	Many
+	// ScopeGlobal is for objects that belong to no project. It requires a grant for all projects.
+	ScopeGlobal Scope = iota
+	// ScopeOne is for a request about the single document that its path names.
+	ScopeOne
+	// ScopeMany is for a request about all documents that the caller may read.
+	ScopeMany
 )
 
 // Set is a set of rights, a bit for each resource and verb.
@@ -80,8 +80,8 @@ func (s Set) Has(resource Resource, verb Verb) bool {
 	return resource == Public || s&right(resource, verb) != 0
 }
 
-// Everything is the set of all rights.
-const Everything = ^Set(0)
+// AllRights is the set of all rights.
+const AllRights = ^Set(0)
 
 // roles lists the rights that each role adds to those of the previous role. inProject applies
 // wherever the role is granted, and everywhere applies only if it is granted for all projects.
@@ -109,12 +109,12 @@ var roles = []struct {
 	{
 		role:       model.RoleAdmin,
 		inProject:  right(Access, Read) | right(Access, Write),
-		everywhere: right(State, Read) | right(State, Write) | right(Insides, Read) | right(Kubernetes, Read) | right(Kubernetes, Write),
+		everywhere: right(State, Read) | right(State, Write) | right(Diagnostics, Read) | right(Kubernetes, Read) | right(Kubernetes, Write),
 	},
 }
 
-// RightsOf returns the rights of a role granted for all projects. An unknown role has none.
-func RightsOf(role model.Role) Set {
+// GlobalRightsOf returns the rights of a role granted for all projects. An unknown role has none.
+func GlobalRightsOf(role model.Role) Set {
 	var all Set
 	for _, r := range roles {
 		all |= r.inProject | r.everywhere
@@ -125,17 +125,17 @@ func RightsOf(role model.Role) Set {
 	return 0
 }
 
-// Holder is the sum of a caller's grants.
-type Holder struct {
+// GlobalAccess is the combined result of those grants of a caller that apply to all projects.
+type GlobalAccess struct {
 	// Role is the highest role that applies to all projects, or "".
 	Role model.Role
 	// Rights are the rights for all projects.
 	Rights Set
 }
 
-// RightsIn returns the rights of a role granted in one project. An unknown role has none, and
+// ProjectRightsOf returns the rights of a role granted in one project. An unknown role has none, and
 // neither has a role that can only be granted for all projects.
-func RightsIn(role model.Role) Set {
+func ProjectRightsOf(role model.Role) Set {
 	var all Set
 	for _, r := range roles {
 		all |= r.inProject
@@ -146,25 +146,25 @@ func RightsIn(role model.Role) Set {
 	return 0
 }
 
-// RoleIn returns the highest project role that these rights include, or "".
-func (s Set) RoleIn() (role model.Role) {
+// HighestProjectRole returns the highest project role that these rights include, or "".
+func (s Set) HighestProjectRole() (role model.Role) {
 	for _, r := range roles {
-		if given := RightsIn(r.role); given != 0 && given&^s == 0 {
+		if given := ProjectRightsOf(r.role); given != 0 && given&^s == 0 {
 			role = r.role
 		}
 	}
 	return role
 }
 
-// InProjects adds up the single-project grants of a principal and its groups, by project. It
+// RightsByProject adds up the single-project grants of a principal and its groups, by project. It
 // returns nil if there are none.
-func InProjects(grants []model.Grant, principal string, groups ...string) map[string]Set {
+func RightsByProject(grants []model.Grant, principal string, groups ...string) map[string]Set {
 	var projects map[string]Set
 	for _, g := range grants {
-		if !model.ValidProject(g.Project) || !means(g, principal, groups) {
+		if !model.ValidProject(g.Project) || !grantAppliesTo(g, principal, groups) {
 			continue
 		}
-		rights := RightsIn(g.Role)
+		rights := ProjectRightsOf(g.Role)
 		if rights == 0 {
 			continue
 		}
@@ -176,14 +176,14 @@ func InProjects(grants []model.Grant, principal string, groups ...string) map[st
 	return projects
 }
 
-// Holds adds up the grants of a principal and its groups that apply to all projects.
-func Holds(grants []model.Grant, principal string, groups ...string) Holder {
-	var h Holder
+// GlobalAccessOf adds up the grants of a principal and its groups that apply to all projects.
+func GlobalAccessOf(grants []model.Grant, principal string, groups ...string) GlobalAccess {
+	var h GlobalAccess
 	for _, g := range grants {
-		if g.Project != model.AllProjects || !means(g, principal, groups) {
+		if g.Project != model.AllProjects || !grantAppliesTo(g, principal, groups) {
 			continue
 		}
-		h.Rights |= RightsOf(g.Role)
+		h.Rights |= GlobalRightsOf(g.Role)
 		if slices.Index(model.Roles, g.Role) > slices.Index(model.Roles, h.Role) {
 			h.Role = g.Role
 		}
@@ -191,16 +191,16 @@ func Holds(grants []model.Grant, principal string, groups ...string) Holder {
 	return h
 }
 
-// means reports whether a grant applies to a principal or its groups. Names must match exactly.
-func means(g model.Grant, principal string, groups []string) bool {
+// grantAppliesTo reports whether a grant applies to a principal or its groups. Names must match exactly.
+func grantAppliesTo(g model.Grant, principal string, groups []string) bool {
 	if g.Group == "" {
 		return g.Principal != "" && g.Principal == principal
 	}
 	return g.Principal == "" && slices.Contains(groups, g.Group)
 }
 
-// Least returns the lowest role that has a right.
-func Least(resource Resource, verb Verb) model.Role {
+// LowestRoleWith returns the lowest role that has a right.
+func LowestRoleWith(resource Resource, verb Verb) model.Role {
 	for _, r := range roles {
 		if (r.inProject | r.everywhere).Has(resource, verb) {
 			return r.role
@@ -209,15 +209,15 @@ func Least(resource Resource, verb Verb) model.Role {
 	return ""
 }
 
-// MayGrantIn is like MayGrant, for a role in the project in which the caller has these rights.
-func (s Set) MayGrantIn(role model.Role) bool {
-	given := RightsIn(role)
+// MayGrantInProject is like MayGrant, for granting a role in one project. s holds the caller's rights in that project.
+func (s Set) MayGrantInProject(role model.Role) bool {
+	given := ProjectRightsOf(role)
 	return given != 0 && s.Has(Access, Write) && given&^s == 0
 }
 
 // MayGrant reports whether a caller with these rights may grant a role. Callers can never grant
 // more than their own rights.
 func (s Set) MayGrant(role model.Role) bool {
-	given := RightsOf(role)
+	given := GlobalRightsOf(role)
 	return given != 0 && s.Has(Access, Write) && given&^s == 0
 }

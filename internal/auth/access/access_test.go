@@ -11,7 +11,7 @@ func TestRolesGrow(t *testing.T) {
 	t.Parallel()
 	var before Set
 	for _, role := range model.Roles {
-		rights := RightsOf(role)
+		rights := GlobalRightsOf(role)
 		if before&^rights != 0 || rights == before {
 			t.Errorf("%s: rights %b after %b", role, rights, before)
 		}
@@ -29,7 +29,7 @@ func admin(principal, group, project string) model.Grant {
 // givesNothing fails the test when somebody has rights by a grant.
 func givesNothing(t *testing.T, g model.Grant, principal string, groups ...string) {
 	t.Helper()
-	if got := Holds([]model.Grant{g}, principal, groups...); got != (Holder{}) {
+	if got := GlobalAccessOf([]model.Grant{g}, principal, groups...); got != (GlobalAccess{}) {
 		t.Errorf("%+v gives %q %+v", g, principal, got)
 	}
 }
@@ -37,7 +37,7 @@ func givesNothing(t *testing.T, g model.Grant, principal string, groups ...strin
 // A user without grants has no rights.
 func TestCVE20231299NoGrants(t *testing.T) {
 	t.Parallel()
-	if got := Holds(nil, "token:a", "corp:staff"); got != (Holder{}) || got.Rights.Has(Packages, Read) {
+	if got := GlobalAccessOf(nil, "token:a", "corp:staff"); got != (GlobalAccess{}) || got.Rights.Has(Packages, Read) {
 		t.Errorf("no grants give %+v", got)
 	}
 }
@@ -71,7 +71,7 @@ func TestCVE20231296GrantsThatMeanNobody(t *testing.T) {
 func TestGrantsAddUp(t *testing.T) {
 	t.Parallel()
 	grants := []model.Grant{admin("", "corp:staff", "*"), {Principal: "corp:ann", Role: model.RoleViewer, Project: "*"}}
-	if got := Holds(grants, "corp:ann", "corp:staff"); got.Role != model.RoleAdmin || got.Rights != RightsOf(model.RoleAdmin) {
+	if got := GlobalAccessOf(grants, "corp:ann", "corp:staff"); got.Role != model.RoleAdmin || got.Rights != GlobalRightsOf(model.RoleAdmin) {
 		t.Errorf("grants do not add up: %+v", got)
 	}
 }
@@ -80,12 +80,12 @@ func TestMayGrant(t *testing.T) {
 	t.Parallel()
 	for _, own := range model.Roles {
 		for _, role := range model.Roles {
-			if got := RightsOf(own).MayGrant(role); got != (own == model.RoleAdmin) {
+			if got := GlobalRightsOf(own).MayGrant(role); got != (own == model.RoleAdmin) {
 				t.Errorf("%s gives %s: %t", own, role, got)
 			}
 		}
 	}
-	if Least(Packages, Write) != model.RoleDeveloper || Least(State, Read) != model.RoleAdmin {
+	if LowestRoleWith(Packages, Write) != model.RoleDeveloper || LowestRoleWith(State, Read) != model.RoleAdmin {
 		t.Error("the least roles are wrong")
 	}
 }
@@ -95,21 +95,21 @@ func TestMayGrant(t *testing.T) {
 func TestRolesInProjects(t *testing.T) {
 	t.Parallel()
 	in := func(role model.Role) Set {
-		return InProjects([]model.Grant{{Principal: "token:a", Role: role, Project: "shop"}}, "token:a")["shop"]
+		return RightsByProject([]model.Grant{{Principal: "token:a", Role: role, Project: "shop"}}, "token:a")["shop"]
 	}
 	for _, role := range model.Roles {
 		want := role
 		if role == model.RoleOperator {
 			want = "" // for all projects only
 		}
-		if got := in(role).RoleIn(); got != want {
+		if got := in(role).HighestProjectRole(); got != want {
 			t.Errorf("%s in a project comes to %q, want %q", role, got, want)
 		}
-		if got := in(role); got.Has(State, Read) || got.Has(Nodes, Read) || got.Has(Clusters, Write) || got.Has(Insides, Read) {
+		if got := in(role); got.Has(State, Read) || got.Has(Nodes, Read) || got.Has(Clusters, Write) || got.Has(Diagnostics, Read) {
 			t.Errorf("%s in a project has rights for all: %b", role, got)
 		}
 		for _, given := range model.Roles {
-			if got := in(role).MayGrantIn(given); got != (role == model.RoleAdmin && given != model.RoleOperator) {
+			if got := in(role).MayGrantInProject(given); got != (role == model.RoleAdmin && given != model.RoleOperator) {
 				t.Errorf("%s gives %s in a project: %t", role, given, got)
 			}
 			if in(role).MayGrant(given) {

@@ -10,13 +10,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// notice is how long before its end a token causes warnings.
-const notice = 14 * 24 * time.Hour
+// expiryWarningPeriod is how long before a token expires the warnings about it begin.
+const expiryWarningPeriod = 14 * 24 * time.Hour
 
-// warnsFrom returns when the warnings about a token begin. A token that was issued for less than that period is meant
-// to end soon, so it gets none.
+// warnsFrom returns when the expiry warnings about a token begin. A token whose whole lifetime is shorter than
+// expiryWarningPeriod is meant to expire soon, so it gets no warnings.
 func warnsFrom(t model.AccessToken) time.Time {
-	from := t.ExpiresAt.Add(-notice)
+	from := t.ExpiresAt.Add(-expiryWarningPeriod)
 	if !from.After(t.CreatedAt) || t.RotatedAt != nil && !from.After(*t.RotatedAt) {
 		return t.ExpiresAt
 	}
@@ -32,7 +32,7 @@ func ExpiryWarning(t model.AccessToken) string {
 	return fmt.Sprintf("token %s (%s) expires on %s; %s", t.ID, shortName(t.Name), t.ExpiresAt.UTC().Format("2006-01-02 15:04 UTC"), step)
 }
 
-// Warning returns the ExpiryWarning of the caller's token in its last two weeks, and otherwise "".
+// Warning returns the ExpiryWarning of the caller's token if that expires within two weeks, and otherwise "".
 func (c *Caller) Warning(now time.Time) string {
 	if now.Before(c.warnsFrom) {
 		return ""
@@ -40,8 +40,9 @@ func (c *Caller) Warning(now time.Time) string {
 	return c.warning
 }
 
-// Expiring returns the tokens that are in their last two weeks, as far as this node knows. The first expires first.
-func Expiring(ctx context.Context, store Viewer, now time.Time) (tokens []model.AccessToken, _ error) {
+// ExpiringTokens returns the tokens that expire within two weeks, according to this node's local state. They are sorted
+// by expiry, the earliest first.
+func ExpiringTokens(ctx context.Context, store Viewer, now time.Time) (tokens []model.AccessToken, _ error) {
 	tokens, err := storage.Query(ctx, store, storage.ReadOptions{Consistency: storage.Stale}, storage.ListTokens)
 	tokens = slices.DeleteFunc(tokens, func(t model.AccessToken) bool { return now.Before(warnsFrom(t)) || !now.Before(t.ExpiresAt) })
 	slices.SortFunc(tokens, func(a, b model.AccessToken) int { return a.ExpiresAt.Compare(b.ExpiresAt) })

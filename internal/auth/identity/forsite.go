@@ -5,13 +5,16 @@ import (
 	"net/url"
 )
 
-// All sites and our API share one origin, and kubectl follows the links in a site's answers with its credential. So
-// that credential names its site. The name guards against a misled client, but not against a thief, who can remove it.
+// Our API and the proxied Kubernetes APIs of all sites share one origin. kubectl follows the links in a site's
+// responses and sends its credential along, so a site could direct it to another site or to our API. Therefore
+// kubectl's credential is prefixed with the name of its site. The prefix protects a misled client, but does not stop
+// someone who steals the credential and removes the prefix.
 
-// ForSite returns the form of a token that only the route to this site's Kubernetes takes.
-func ForSite(site, token string) string { return "site~" + url.QueryEscape(site) + "/" + token }
+// AddSitePrefix returns a form of the token that is accepted only by the route to this site's Kubernetes API.
+func AddSitePrefix(site, token string) string { return "site~" + url.QueryEscape(site) + "/" + token }
 
-// AtSite returns the token in a credential for this site. It leaves any other credential as it is.
-func AtSite(site string, credential []byte) []byte {
-	return bytes.TrimPrefix(credential, []byte(ForSite(site, "")))
+// StripSitePrefix returns the token in a credential that AddSitePrefix made for this site. It returns any other
+// credential unchanged.
+func StripSitePrefix(site string, credential []byte) []byte {
+	return bytes.TrimPrefix(credential, []byte(AddSitePrefix(site, "")))
 }

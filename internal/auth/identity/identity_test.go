@@ -32,7 +32,7 @@ func TestCVE202015115TokenText(t *testing.T) {
 			if other[i]++; other[i] > 'z' {
 				other[i] = 'a'
 			}
-			if _, err := IDOf(string(other)); !Refused(err) {
+			if _, err := IDOf(string(other)); !IsCredentialRejected(err) {
 				t.Fatalf("%s was taken, which is %s with a slip", other, token)
 			}
 		}
@@ -56,14 +56,14 @@ func FuzzIDOf(f *testing.F) {
 type world struct {
 	testing.TB
 	store *memory.Store
-	guard *Guard
+	guard *Authenticator
 	now   time.Time
 }
 
 func newWorld(t testing.TB) *world {
 	w := &world{TB: t, store: memory.New(fsm.NewMachine()), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 	t.Cleanup(func() { _ = w.store.Close() })
-	w.guard = NewGuard(w.store, nil, func() time.Time { return w.now })
+	w.guard = NewAuthenticator(w.store, nil, func() time.Time { return w.now })
 	return w
 }
 
@@ -88,14 +88,14 @@ func (w *world) put(t model.AccessToken) {
 
 func (w *world) find(token string, want error) {
 	w.Helper()
-	c, err := w.guard.Find(w.Context(), token)
+	c, err := w.guard.Authenticate(w.Context(), token)
 	if !errors.Is(err, want) {
 		w.Errorf("find: %+v, %v, want %v", c, err, want)
 	}
 	if err != nil {
 		return
 	}
-	if again := w.guard.Known(HashOf([]byte(token))); again == nil || again.Principal != c.Principal {
+	if again := w.guard.CachedCaller(HashOf([]byte(token))); again == nil || again.Principal != c.Principal {
 		w.Error("a verified caller is not remembered")
 	}
 }
@@ -126,7 +126,7 @@ func TestRotation(t *testing.T) {
 	w.find(second, nil)
 	w.now = w.now.Add(24 * time.Hour)
 	w.find(second, ErrExpired)
-	if _, err := w.guard.Current(t.Context(), &Caller{Until: w.now}); !errors.Is(err, ErrExpired) {
+	if _, err := w.guard.Recheck(t.Context(), &Caller{ExpiresAt: w.now}); !errors.Is(err, ErrExpired) {
 		t.Errorf("a caller whose time is over: %v", err)
 	}
 }
@@ -166,13 +166,13 @@ func TestKeep(t *testing.T) {
 	grant := model.Grant{Principal: first.Principal(), Role: model.RoleAdmin, Project: model.AllProjects}
 	keep := func(grants []model.Grant, tokens []model.AccessToken) uint64 {
 		t.Helper()
-		if err := Keep(t.Context(), w.store, 0, grants, tokens, w.now); err != nil {
+		if err := ReconcileConfigured(t.Context(), w.store, 0, grants, tokens, w.now); err != nil {
 			t.Fatal(err)
 		}
 		return w.store.Status().AppliedIndex
 	}
 	index := keep([]model.Grant{grant}, []model.AccessToken{first})
-	if c, err := w.guard.Find(t.Context(), admin); err != nil || c.Role != model.RoleAdmin {
+	if c, err := w.guard.Authenticate(t.Context(), admin); err != nil || c.Role != model.RoleAdmin {
 		t.Errorf("the configured admin: %+v, %v", c, err)
 	}
 	if again := keep([]model.Grant{grant}, []model.AccessToken{first}); again != index {

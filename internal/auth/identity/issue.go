@@ -12,8 +12,8 @@ const (
 	MaxLifetime     = 10 * 365 * 24 * time.Hour
 	// LoginLifetime is the lifetime of the token that a user gets by signing in.
 	LoginLifetime = 12 * time.Hour
-	// grace is how long the previous secret stays valid after a rotation.
-	grace = 24 * time.Hour
+	// rotationGracePeriod is how long the previous secret stays valid after a rotation.
+	rotationGracePeriod = 24 * time.Hour
 )
 
 // Issue creates a token. It returns the record to store, and the token itself.
@@ -29,7 +29,7 @@ func Issue(name, by string, lifetime time.Duration, now time.Time) (model.Access
 }
 
 // IssueLogin creates a token that represents a user who signed in.
-func IssueLogin(known Known, now time.Time) (model.AccessToken, string, error) {
+func IssueLogin(known ExternalUser, now time.Time) (model.AccessToken, string, error) {
 	t, token, err := Issue(known.Principal, known.Principal, LoginLifetime, now)
 	t.Person, t.Groups = known.Principal, known.Groups
 	return t, token, err
@@ -50,7 +50,7 @@ func Rotate(t model.AccessToken, now time.Time) (model.AccessToken, string, erro
 	secrets := []model.TokenSecret{}
 	if n := len(t.Secrets); n > 0 {
 		last := t.Secrets[n-1]
-		until := now.Add(grace)
+		until := now.Add(rotationGracePeriod)
 		if t.ExpiresAt.Before(until) {
 			until = t.ExpiresAt
 		}

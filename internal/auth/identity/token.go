@@ -19,15 +19,16 @@ const (
 	tokenPrefix = "oprc" + separator
 	separator   = "_"
 	secretBits  = 256
-	// secretLength is the number of characters that hold secretBits, and checksumLength holds 32
-	// bits.
+	// secretLength is the number of base62 characters needed for secretBits, and checksumLength is the number needed
+	// for a 32-bit checksum.
 	secretLength   = 43
 	checksumLength = 6
 	idLength       = 12
 )
 
-// letters are the digits of the numbers in a token. None of them is a word boundary.
-const letters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+// base62Digits are the characters that encode a token's secret and checksum. All are alphanumeric, so tools treat a
+// token as one word.
+const base62Digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 // Hash is the SHA-256 of a credential.
 type Hash [sha256.Size]byte
@@ -38,7 +39,7 @@ func HashOf(credential []byte) Hash { return sha256.Sum256(credential) }
 // String returns the hash in its stored form.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// ErrMalformed does not quote the input, which may be a secret.
+// ErrMalformed means that a text is not an oprc-pm token. It does not quote the text, which may be a secret.
 var ErrMalformed = errors.New("not an oprc-pm token: expected Authorization: Bearer " + tokenPrefix + "…")
 
 var errMistyped = fmt.Errorf("%w; its checksum does not match, so it is mistyped or cut off", ErrMalformed)
@@ -52,21 +53,21 @@ func NewToken(id string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("generate a secret: %w", err)
 	}
-	text := tokenPrefix + id + separator + inLetters(secret, secretLength)
+	text := tokenPrefix + id + separator + encodeBase62(secret, secretLength)
 	return text + checksum(text), nil
 }
 
 func checksum(text string) string {
-	return inLetters(new(big.Int).SetUint64(uint64(crc32.ChecksumIEEE([]byte(text)))), checksumLength)
+	return encodeBase62(new(big.Int).SetUint64(uint64(crc32.ChecksumIEEE([]byte(text)))), checksumLength)
 }
 
-// inLetters encodes n with exactly length characters.
-func inLetters(n *big.Int, length int) string {
+// encodeBase62 encodes n with exactly length characters.
+func encodeBase62(n *big.Int, length int) string {
 	out := make([]byte, length)
-	base, digit := big.NewInt(int64(len(letters))), new(big.Int)
+	base, digit := big.NewInt(int64(len(base62Digits))), new(big.Int)
 	for i := length - 1; i >= 0; i-- {
 		n, digit = new(big.Int).DivMod(n, base, digit)
-		out[i] = letters[digit.Int64()]
+		out[i] = base62Digits[digit.Int64()]
 	}
 	return string(out)
 }
@@ -76,8 +77,8 @@ func ValidID(id string) bool {
 	return len(id) == idLength && !strings.ContainsFunc(id, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 }
 
-// Resembles reports whether a text is meant as a token, ours or an issuer's, even if it is mistyped.
-func Resembles(text string) bool { return strings.HasPrefix(text, tokenPrefix) || isSigned(text) }
+// LooksLikeToken reports whether a text is meant as a token, ours or an issuer's, even if it is mistyped.
+func LooksLikeToken(text string) bool { return strings.HasPrefix(text, tokenPrefix) || isSigned(text) }
 
 // IDOf returns a token's id, or an error if the text is not a well-formed token.
 func IDOf(token string) (string, error) {

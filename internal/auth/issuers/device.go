@@ -21,9 +21,9 @@ const (
 	maxPollInterval     = 30
 )
 
-// Device signs in a user whose browser is on another device. tell displays the URL to open, and the
+// SignInWithDeviceCode signs in a user whose browser is on another device. tell displays the URL to open, and the
 // code to enter there.
-func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens, error) {
+func (f *Flow) SignInWithDeviceCode(ctx context.Context, tell func(url, code string)) (Tokens, error) {
 	if f.oauth.Endpoint.DeviceAuthURL == "" {
 		return Tokens{}, errors.New("the issuer does not support signing in from another device")
 	}
@@ -46,7 +46,8 @@ func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens,
 		case ctx.Err() != nil || !temporary(err):
 			return Tokens{}, exchangeError(err)
 		}
-		// The library gives up at the first failure; RFC 8628 3.5 says to poll less often.
+		// The oauth2 library gives up at the first failure. RFC 8628, section 3.5, says to keep polling, but less
+		// often.
 		begun.Interval = max(begun.Interval, min(2*cmp.Or(begun.Interval, defaultPollInterval), maxPollInterval))
 		expired = fmt.Errorf("the code expired: start again. The last failure: %w", exchangeError(err))
 	}

@@ -18,7 +18,8 @@ import (
 // Tokens are the tokens that an issuer returns for a sign-in.
 type Tokens struct {
 	ID string `json:"id_token"`
-	// Access lets a node ask UserInfo for groups that the ID token lacks.
+	// Access is the OAuth access token. With it, a node can ask the issuer's UserInfo endpoint for groups that the ID
+	// token lacks.
 	Access string `json:"access_token,omitempty"`
 }
 
@@ -29,9 +30,9 @@ type Flow struct {
 	groupsClaim string
 }
 
-// Attempt is one round trip to an issuer. The side that starts it keeps it, and uses it to check
-// that the response belongs to its own request.
-type Attempt struct {
+// LoginAttempt is the state of one authorization code flow. The program that starts the flow keeps it, and uses it to
+// check that the issuer's response belongs to its own request.
+type LoginAttempt struct {
 	// Redirect is where the issuer sends the browser afterwards.
 	Redirect string `json:"redirect"`
 	State    string `json:"state"`
@@ -40,18 +41,19 @@ type Attempt struct {
 	Verifier string `json:"verifier"`
 }
 
-// NewAttempt starts an attempt.
-func NewAttempt(redirect string) Attempt {
-	return Attempt{Redirect: redirect, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
+// NewLoginAttempt returns an attempt with a random state, nonce and PKCE verifier.
+func NewLoginAttempt(redirect string) LoginAttempt {
+	return LoginAttempt{Redirect: redirect, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
 }
 
-// NewFlow fetches the sign-in endpoints of a door's issuer.
+// NewFlow returns the sign-in flow for a login option. It fetches the endpoints from the issuer's discovery document.
 func NewFlow(ctx context.Context, door model.SignInIssuer, client *http.Client) (*Flow, error) {
-	a, err := announced(ctx, client, door.URL)
+	a, err := fetchDiscoveryDocument(ctx, client, door.URL)
 	if err != nil {
 		return nil, err
 	}
-	// Probing for the right way to send the secret would use up the code that is sent with it.
+	// Choose explicitly how the client secret is sent. The oauth2 library would try both ways, and its first try would
+	// use up the single-use authorization code.
 	style := oauth2.AuthStyleInParams
 	if door.ClientSecret != "" && (a.AuthMethods == nil || slices.Contains(a.AuthMethods, "client_secret_basic")) {
 		style = oauth2.AuthStyleInHeader
@@ -62,22 +64,22 @@ func NewFlow(ctx context.Context, door model.SignInIssuer, client *http.Client) 
 	}}, nil
 }
 
-// URL returns the address that the browser opens first.
-func (f *Flow) URL(a Attempt) string {
+// AuthCodeURL returns the issuer's URL that the browser opens to begin the sign-in.
+func (f *Flow) AuthCodeURL(a LoginAttempt) string {
 	config := f.oauth
 	config.RedirectURL = a.Redirect
 	return config.AuthCodeURL(a.State, oauth2.S256ChallengeOption(a.Verifier), oauth2.SetAuthURLParam("nonce", a.Nonce))
 }
 
-// Finish exchanges the code from the issuer's redirect for the token that identifies the user. It
+// ExchangeCode exchanges the code from the issuer's redirect for the token that identifies the user. It
 // does not verify that token.
-func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (Tokens, error) {
+func (f *Flow) ExchangeCode(ctx context.Context, a LoginAttempt, state, code string) (Tokens, error) {
 	if subtle.ConstantTimeCompare([]byte(state), []byte(a.State)) != 1 || a.State == "" {
-		return Tokens{}, distrusted("the response belongs to a different sign-in")
+		return Tokens{}, untrustedTokenError("the response belongs to a different sign-in")
 	}
 	config := f.oauth
 	config.RedirectURL = a.Redirect
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, oauth2.HTTPClient, f.client), siteTimeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, oauth2.HTTPClient, f.client), issuerTimeout)
 	defer cancel()
 	answer, err := config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
 	if err != nil {
@@ -89,7 +91,7 @@ func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (Token
 // exchangeError describes the issuer's refusal, without the response body.
 func exchangeError(err error) error {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refused.ErrorCode != "" {
-		return distrusted("the issuer says %s: %s", shortened(refused.ErrorCode), shortened(refused.ErrorDescription))
+		return untrustedTokenError("the issuer says %s: %s", shortened(refused.ErrorCode), shortened(refused.ErrorDescription))
 	} else if ok {
 		return fmt.Errorf("ask the issuer: it answered %s", refused.Response.Status)
 	}
@@ -107,7 +109,7 @@ func (f *Flow) tokensOf(answer *oauth2.Token, nonce string) (Tokens, error) {
 	err := json.Unmarshal(payloadOf(token), &claims)
 	var said string
 	if err != nil || nonce != "" && (json.Unmarshal(claims["nonce"], &said) != nil || said != nonce) {
-		return Tokens{}, distrusted("it is not for this login")
+		return Tokens{}, untrustedTokenError("it is not for this login")
 	}
 	if f.groupsClaim == "" || has(claims, f.groupsClaim) {
 		return Tokens{ID: token}, nil

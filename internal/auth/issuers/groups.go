@@ -8,13 +8,14 @@ import (
 	"fmt"
 )
 
-// groups reads a list of names, or a single one.
+// groups parses a token's groups claim, which is a list of names or a single name, and prefixes each name with the
+// issuer's name.
 func (i *issuer) groups(claim json.RawMessage) ([]string, error) {
 	var names []string
 	if len(claim) > 0 && json.Unmarshal(claim, &names) != nil {
 		names = []string{""}
 		if json.Unmarshal(claim, &names[0]) != nil {
-			return nil, distrusted("its claim %s is not a list of names", i.cfg.GroupsClaim)
+			return nil, untrustedTokenError("its claim %s is not a list of names", i.cfg.GroupsClaim)
 		}
 	}
 	groups := make([]string, 0, len(names))
@@ -29,9 +30,9 @@ func has(claims map[string]json.RawMessage, name string) bool {
 	return len(claims[name]) > 0 && string(claims[name]) != "null"
 }
 
-// groupsBeside finds the groups of a user whose ID token lists none. Its error tells the user why
+// groupsFromUserInfo finds the groups of a user whose ID token lists none. Its error tells the user why
 // the groups are unknown.
-func (i *issuer) groupsBeside(ctx context.Context, token *verifiedToken, accessToken string) ([]string, error) {
+func (i *issuer) groupsFromUserInfo(ctx context.Context, token *verifiedToken, accessToken string) ([]string, error) {
 	claim := i.cfg.GroupsClaim
 	var elsewhere map[string]json.RawMessage
 	_ = json.Unmarshal(token.claims["_claim_names"], &elsewhere) // most tokens have none
@@ -54,19 +55,19 @@ func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken
 	if accessToken == "" {
 		return claims, nil
 	}
-	// The user sends both tokens. An access token issued to another client may show different
-	// groups.
+	// The client supplies both tokens, so check that they belong together. An access token issued to another OAuth
+	// client may show different groups.
 	if token.AccessTokenHash != "" && token.VerifyAccessToken(accessToken) != nil {
 		return nil, errors.New("the access token does not belong to this sign-in (at_hash)")
 	}
-	ctx, cancel := context.WithTimeout(ctx, siteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, issuerTimeout)
 	defer cancel()
-	client, err := i.site.client()
+	client, err := i.endpoint.client()
 	if err != nil {
 		return nil, err
 	}
 	defer client.CloseIdleConnections()
-	a, err := announced(ctx, client, i.cfg.URL)
+	a, err := fetchDiscoveryDocument(ctx, client, i.cfg.URL)
 	if err != nil || a.UserInfoURL == "" {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken
 	}
 	document, err := get(ctx, client, a.UserInfoURL, accessToken)
 	if document = bytes.TrimSpace(document); err == nil && !bytes.HasPrefix(document, []byte("{")) {
-		document, err = (&attempt{keys: i.keys}).VerifySignature(ctx, string(document)) // responses may be signed
+		document, err = (&signatureVerifier{keys: i.keys}).VerifySignature(ctx, string(document)) // responses may be signed
 	}
 	if err != nil {
 		return nil, err

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxToken limits a token's size, in bytes. Entra's 200 groups take 12 KiB; other issuers have
-	// no limit, and longer names.
+	// maxToken limits a token's size, in bytes. Microsoft Entra puts up to 200 groups in a token, which takes 12 KiB.
+	// Other issuers have longer group names, and no limit on their number.
 	maxToken = 64 << 10
 	// skew is how far an issuer's clock may differ from ours.
 	skew = time.Minute
@@ -31,10 +31,10 @@ type Set struct {
 
 // issuer is one trusted issuer.
 type issuer struct {
-	name string
-	cfg  config.Issuer
-	site *site
-	keys keySet
+	name     string
+	cfg      config.Issuer
+	endpoint *issuerEndpoint
+	keys     keySet
 }
 
 // New builds the issuers from settings, which must be valid. It does no I/O.
@@ -46,11 +46,11 @@ func newSet(settings map[string]config.Issuer, logger *slog.Logger, now func() t
 	s := &Set{byURL: map[string]*issuer{}, now: now}
 	for name, cfg := range settings {
 		log := logger.With("issuer", name)
-		i := &issuer{name: name, cfg: cfg, site: newSite(cfg, log)}
+		i := &issuer{name: name, cfg: cfg, endpoint: newIssuerEndpoint(cfg, log)}
 		if cfg.JWKSFile != "" {
 			i.keys = newKeyFile(cfg.JWKSFile, log)
 		} else {
-			i.keys = newRemoteKeys(name, i.site, now, log)
+			i.keys = newRemoteKeys(name, i.endpoint, now, log)
 		}
 		s.byURL[cfg.URL] = i
 	}
@@ -77,12 +77,12 @@ func (s *Set) Run(ctx context.Context) {
 }
 
 // Verify implements identity.Issuers: it returns the owner of a token that a program presents
-// directly. Any error other than identity.ErrDistrusted means that the token cannot be verified
+// directly. Any error other than identity.ErrUntrustedToken means that the token cannot be verified
 // right now.
-func (s *Set) Verify(ctx context.Context, token string) (identity.Known, error) {
+func (s *Set) Verify(ctx context.Context, token string) (identity.ExternalUser, error) {
 	i, err := s.issuerOf(token)
 	if err != nil {
-		return identity.Known{}, err
+		return identity.ExternalUser{}, err
 	}
 	known, _, err := i.verify(ctx, token, i.cfg.Audiences, s.now())
 	return known, err
@@ -91,7 +91,7 @@ func (s *Set) Verify(ctx context.Context, token string) (identity.Known, error) 
 // issuerOf returns the issuer that a token claims to come from. The claim is not verified yet.
 func (s *Set) issuerOf(token string) (*issuer, error) {
 	if len(token) > maxToken {
-		return nil, distrusted("it is longer than %d bytes", maxToken)
+		return nil, untrustedTokenError("it is longer than %d bytes", maxToken)
 	}
 	var claims struct {
 		Issuer string `json:"iss"`
@@ -103,7 +103,7 @@ func (s *Set) issuerOf(token string) (*issuer, error) {
 	if i := s.byURL[claims.Issuer]; i != nil {
 		return i, nil
 	}
-	return nil, distrusted("its issuer (iss) is %q, which is not in the node's auth.issuers", shortened(claims.Issuer))
+	return nil, untrustedTokenError("its issuer (iss) is %q, which is not in the node's auth.issuers", shortened(claims.Issuer))
 }
 
 // payloadOf returns a token's payload, or nil if it is unreadable.
@@ -117,10 +117,10 @@ func payloadOf(token string) []byte {
 	return text
 }
 
-// distrusted returns an error that describes what is wrong with a token. It may quote the token's
+// untrustedTokenError returns an error that describes what is wrong with a token. It may quote the token's
 // content, because the caller has the token.
-func distrusted(format string, args ...any) error {
-	return fmt.Errorf("%w: "+format, append([]any{identity.ErrDistrusted}, args...)...)
+func untrustedTokenError(format string, args ...any) error {
+	return fmt.Errorf("%w: "+format, append([]any{identity.ErrUntrustedToken}, args...)...)
 }
 
 // shortened truncates text from a token, so that messages stay readable.

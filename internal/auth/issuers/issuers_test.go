@@ -86,7 +86,7 @@ func (w *world) claims(changes string) string {
 	return string(text)
 }
 
-func (w *world) accepted(token string) identity.Known {
+func (w *world) accepted(token string) identity.ExternalUser {
 	w.Helper()
 	known, err := w.Verify(w.Context(), token)
 	if err != nil {
@@ -97,7 +97,7 @@ func (w *world) accepted(token string) identity.Known {
 
 func (w *world) refused(what, token, says string) {
 	w.Helper()
-	if known, err := w.Verify(w.Context(), token); !identity.Refused(err) || !strings.Contains(err.Error(), says) {
+	if known, err := w.Verify(w.Context(), token); !identity.IsCredentialRejected(err) || !strings.Contains(err.Error(), says) {
 		w.Errorf("%s: %+v, %v; want a refusal with %q", what, known, err, says)
 	}
 }
@@ -108,12 +108,12 @@ func TestTokensOfPrograms(t *testing.T) {
 	w := newWorld(t, nil)
 	for _, algorithm := range []jose.SignatureAlgorithm{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"} {
 		got := w.accepted(w.Sign(t, algorithm, w.claims("")))
-		want := identity.Known{Principal: "corp:system:serviceaccount:shop:ci", Groups: []string{"corp:staff", "corp:ops"}, Until: time.Unix(w.now.Add(time.Hour).Unix(), 0).Add(skew)}
+		want := identity.ExternalUser{Principal: "corp:system:serviceaccount:shop:ci", Groups: []string{"corp:staff", "corp:ops"}, ExpiresAt: time.Unix(w.now.Add(time.Hour).Unix(), 0).Add(skew)}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", algorithm, diff)
 		}
 	}
-	if asked := w.KeysAsked.Load(); asked != 1 {
+	if asked := w.KeyRequests.Load(); asked != 1 {
 		t.Errorf("the keys were fetched %d times, want once", asked)
 	}
 	if got := w.accepted(w.Sign(t, jose.ES256, w.claims(`{"groups":"one","aud":"other"}`))); len(got.Groups) != 1 || got.Groups[0] != "corp:one" {
@@ -183,17 +183,17 @@ func TestRotationAndOutage(t *testing.T) {
 	w := newWorld(t, nil)
 	before := w.Sign(t, jose.RS256, w.claims(`{"exp":99999999999}`))
 	w.accepted(before)
-	w.Rotate(t)
+	w.RotateKeys(t)
 	after := w.Sign(t, jose.RS256, w.claims(`{"exp":99999999999}`))
 	w.refused("a key that came a moment ago", after, "no key")
-	w.pass(askInterval)
+	w.pass(minFetchInterval)
 	w.accepted(after)
 	w.refused("a withdrawn key", before, "no key")
-	asked := w.KeysAsked.Load()
+	asked := w.KeyRequests.Load()
 	for range 20 {
 		w.refused("a withdrawn key", before, "no key")
 	}
-	if got := w.KeysAsked.Load(); got != asked {
+	if got := w.KeyRequests.Load(); got != asked {
 		t.Errorf("a key that does not exist made us ask %d times", got-asked)
 	}
 
@@ -201,11 +201,11 @@ func TestRotationAndOutage(t *testing.T) {
 	w.pass(keysLifetime - time.Second)
 	w.accepted(after)
 	w.pass(time.Minute)
-	if _, err := w.Verify(t.Context(), after); model.CodeOf(err) != model.CodeUnavailable || identity.Refused(err) {
+	if _, err := w.Verify(t.Context(), after); model.CodeOf(err) != model.CodeUnavailable || identity.IsCredentialRejected(err) {
 		t.Errorf("after a day without the issuer: %v", err)
 	}
 	w.Down.Store(false)
-	w.pass(askInterval)
+	w.pass(minFetchInterval)
 	w.accepted(after)
 }
 
@@ -227,7 +227,7 @@ func TestRotationWithoutNewIDs(t *testing.T) {
 		w := newWorld(t, func(c *config.Issuer) { c.JWKSURL = server.URL })
 		for range 2 {
 			rotate()
-			w.pass(askInterval)
+			w.pass(minFetchInterval)
 			w.accepted(testissuer.SignWith(t, jose.ES256, key, id, w.claims("")))
 		}
 	}
@@ -240,7 +240,7 @@ func TestRunFetchesKeys(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { w.Run(ctx); close(done) }()
-	for deadline := time.Now().Add(time.Minute); w.KeysAsked.Load() == 0; <-time.After(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); w.KeyRequests.Load() == 0; <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("nobody asked for the keys")
 		}
@@ -310,11 +310,11 @@ func TestKeysInAFile(t *testing.T) {
 	w.accepted(before)
 	write(`{"keys":`)
 	w.accepted(before)
-	w.Rotate(t)
+	w.RotateKeys(t)
 	write(string(w.keyFile()))
 	w.accepted(w.Sign(t, jose.ES256, w.claims("")))
 	w.refused("a withdrawn key", before, "no key")
-	if w.KeysAsked.Load() != 0 {
+	if w.KeyRequests.Load() != 0 {
 		t.Error("the issuer was asked")
 	}
 }
@@ -336,7 +336,7 @@ func TestAccessTokenOfAnotherSignIn(t *testing.T) {
 	w := newWorld(t, func(c *config.Issuer) { c.ClientID = "console" })
 	id := w.Sign(t, jose.RS256, w.claims(`{"aud":"console","groups":null,"at_hash":"77QmUPtjPfzWtF2AnpK9RQ"}`))
 	got, err := w.SignIn(t.Context(), Tokens{ID: id, Access: "another"})
-	if err != nil || len(got.Groups) > 0 || !strings.Contains(got.NoGroups, "at_hash") {
+	if err != nil || len(got.Groups) > 0 || !strings.Contains(got.GroupsWarning, "at_hash") {
 		t.Errorf("got %+v, %v, want a person without groups, and why", got, err)
 	}
 }

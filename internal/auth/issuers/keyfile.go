@@ -12,7 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// keyFile holds the keys of an issuer that is not reachable.
+// keyFile holds an issuer's public keys that are read from a file (jwks_file), for an issuer that the node cannot
+// reach.
 type keyFile struct {
 	path   string
 	file   *secretfile.File
@@ -20,7 +21,7 @@ type keyFile struct {
 
 	// mu guards all below.
 	mu sync.Mutex
-	// read is the content that was read last. keys come from the last content that had any.
+	// read is the file's content at the last read. keys come from the last content that had usable keys.
 	read *secretfile.Content
 	keys []jose.JSONWebKey
 	err  error

@@ -17,9 +17,9 @@ import (
 const (
 	// keysInterval is how often keys are fetched, so that a withdrawn key stops working.
 	keysInterval = 10 * time.Minute
-	// askInterval is the minimum time between on-demand fetches, because anyone can name keys that
-	// do not exist.
-	askInterval = 30 * time.Second
+	// minFetchInterval is the minimum time between fetches on demand. Anyone can trigger such a fetch by sending a
+	// token with an unknown key id.
+	minFetchInterval = 30 * time.Second
 	// keysLifetime is how long keys stay valid if they cannot be refreshed.
 	keysLifetime = 24 * time.Hour
 )
@@ -78,7 +78,8 @@ type remoteKeys struct {
 	fetch  func(ctx context.Context) ([]jose.JSONWebKey, error)
 	now    func() time.Time
 	logger *slog.Logger
-	// asking has one slot, for the goroutine that fetches the keys. Others wait for its result.
+	// asking is a semaphore of size one, held by the goroutine that fetches the keys. Other goroutines wait for its
+	// result.
 	asking chan struct{}
 
 	// mu guards all below.
@@ -90,7 +91,7 @@ type remoteKeys struct {
 	failure      error
 }
 
-func newRemoteKeys(name string, from *site, now func() time.Time, logger *slog.Logger) *remoteKeys {
+func newRemoteKeys(name string, from *issuerEndpoint, now func() time.Time, logger *slog.Logger) *remoteKeys {
 	return &remoteKeys{name: name, fetch: from.keys, now: now, logger: logger, asking: make(chan struct{}, 1)}
 }
 
@@ -114,7 +115,7 @@ func (k *remoteKeys) find(ctx context.Context, id string) ([]jose.JSONWebKey, er
 
 // findNewer implements keySet.
 func (k *remoteKeys) findNewer(ctx context.Context, id string) ([]jose.JSONWebKey, error) {
-	if err := k.refresh(ctx, askInterval); err != nil {
+	if err := k.refresh(ctx, minFetchInterval); err != nil {
 		return nil, err
 	}
 	if keys, fresh := k.known(id); fresh {
@@ -166,8 +167,8 @@ func (k *remoteKeys) refresh(ctx context.Context, interval time.Duration) error 
 func (k *remoteKeys) run(ctx context.Context) {
 	for {
 		pause := keysInterval
-		if err := k.refresh(ctx, askInterval); err == nil && k.failed() {
-			pause = askInterval
+		if err := k.refresh(ctx, minFetchInterval); err == nil && k.failed() {
+			pause = minFetchInterval
 		}
 		if !wait.For(ctx, pause) {
 			return

@@ -30,43 +30,43 @@ type verifiedToken struct {
 
 // verify returns a token's owner and its other claims, if the token is for one of audiences and is
 // valid at the given time.
-func (i *issuer) verify(ctx context.Context, token string, audiences []string, now time.Time) (identity.Known, *verifiedToken, error) {
+func (i *issuer) verify(ctx context.Context, token string, audiences []string, now time.Time) (identity.ExternalUser, *verifiedToken, error) {
 	supported := make([]string, 0, len(algorithms))
 	for _, a := range algorithms {
 		supported = append(supported, string(a))
 	}
-	keys := &attempt{keys: i.keys}
+	keys := &signatureVerifier{keys: i.keys}
 	// Audiences and times are checked below, because the library supports only one audience, and
 	// accepts a token five minutes early.
 	verifier := oidc.NewVerifier(i.cfg.URL, keys, &oidc.Config{SkipClientIDCheck: true, SkipExpiryCheck: true, SupportedSigningAlgs: supported})
 	verified, err := verifier.Verify(ctx, token)
 	switch {
 	case keys.err != nil:
-		return identity.Known{}, nil, keys.err
+		return identity.ExternalUser{}, nil, keys.err
 	case err != nil:
-		return identity.Known{}, nil, distrusted("%s", shortened(err.Error()))
+		return identity.ExternalUser{}, nil, untrustedTokenError("%s", shortened(err.Error()))
 	}
 	if !slices.ContainsFunc(verified.Audience, func(a string) bool { return slices.Contains(audiences, a) }) {
-		return identity.Known{}, nil, distrusted("it is for %s (aud), and not for %s", shortened(strings.Join(verified.Audience, ", ")), strings.Join(audiences, " or "))
+		return identity.ExternalUser{}, nil, untrustedTokenError("it is for %s (aud), and not for %s", shortened(strings.Join(verified.Audience, ", ")), strings.Join(audiences, " or "))
 	}
 	var claims map[string]json.RawMessage
 	if err := verified.Claims(&claims); err != nil {
-		return identity.Known{}, nil, distrusted("its claims cannot be read")
+		return identity.ExternalUser{}, nil, untrustedTokenError("its claims cannot be read")
 	}
 	begins, err := instant(claims["nbf"])
 	switch {
 	case err != nil:
-		return identity.Known{}, nil, distrusted("nbf is not a time")
+		return identity.ExternalUser{}, nil, untrustedTokenError("nbf is not a time")
 	case verified.Expiry.IsZero():
-		return identity.Known{}, nil, distrusted("it never expires (exp)")
+		return identity.ExternalUser{}, nil, untrustedTokenError("it never expires (exp)")
 	case !now.Before(verified.Expiry.Add(skew)):
-		return identity.Known{}, nil, distrusted("it expired at %s", verified.Expiry.UTC().Format(time.RFC3339))
+		return identity.ExternalUser{}, nil, untrustedTokenError("it expired at %s", verified.Expiry.UTC().Format(time.RFC3339))
 	case now.Add(skew).Before(begins):
-		return identity.Known{}, nil, distrusted("it is not valid before %s", begins.UTC().Format(time.RFC3339))
+		return identity.ExternalUser{}, nil, untrustedTokenError("it is not valid before %s", begins.UTC().Format(time.RFC3339))
 	}
-	known := identity.Known{Principal: i.name + ":" + verified.Subject, Until: verified.Expiry.Add(skew)}
+	known := identity.ExternalUser{Principal: i.name + ":" + verified.Subject, ExpiresAt: verified.Expiry.Add(skew)}
 	if !model.ValidPrincipal(known.Principal) {
-		return identity.Known{}, nil, distrusted("its subject (sub) is %q, which is not a valid name", shortened(verified.Subject))
+		return identity.ExternalUser{}, nil, untrustedTokenError("its subject (sub) is %q, which is not a valid name", shortened(verified.Subject))
 	}
 	known.Groups, err = i.groups(claims[i.cfg.GroupsClaim])
 	return known, &verifiedToken{verified, claims}, err
@@ -84,15 +84,15 @@ func instant(claim json.RawMessage) (time.Time, error) {
 	return time.Unix(int64(seconds), 0), nil
 }
 
-// attempt is an oidc.KeySet for one token. It keeps the error if the keys are not known, because
-// the library passes on only its text.
-type attempt struct {
+// signatureVerifier is an oidc.KeySet that is used for one token. If the issuer's keys are unavailable, it keeps that
+// error, because the oidc library passes on only the error's text.
+type signatureVerifier struct {
 	keys keySet
 	err  error
 }
 
 // VerifySignature implements oidc.KeySet.
-func (a *attempt) VerifySignature(ctx context.Context, token string) ([]byte, error) {
+func (a *signatureVerifier) VerifySignature(ctx context.Context, token string) ([]byte, error) {
 	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
 		return nil, fmt.Errorf("read token: %w", err)

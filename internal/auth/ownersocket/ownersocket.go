@@ -21,9 +21,9 @@ const Name = "admin.sock"
 // mode lets only the owner open the socket.
 const mode = 0o600
 
-// longest is the longest socket path that works on every system: macOS allows 103 bytes, Linux 107.
-// A longer path is reached through a link.
-const longest = 103
+// maxPathBytes is the length of the longest socket path that works on every system: macOS allows 103 bytes, Linux 107.
+// A longer path is reached through a symbolic link.
+const maxPathBytes = 103
 
 // Listen creates the socket in a directory. It replaces a stale socket, but not one that a process
 // is listening on.
@@ -86,8 +86,8 @@ func Dial(ctx context.Context, path string) (net.Conn, error) {
 	return c, nil
 }
 
-// dialError returns an error with the path as the caller gave it. Its type tells callers that
-// nothing was sent.
+// dialError returns a dial error that names the path as the caller gave it, not the shortened one. Its type,
+// *net.OpError with Op "dial", tells callers that nothing was sent.
 func dialError(path string, err error) error {
 	return &net.OpError{Op: "dial", Net: "unix", Addr: &net.UnixAddr{Name: path, Net: "unix"}, Err: err}
 }
@@ -95,7 +95,7 @@ func dialError(path string, err error) error {
 // shortened returns the path, or a shorter one through a link to its directory. done removes the
 // link; call it after using the path.
 func shortened(path string) (short string, done func(), err error) {
-	if len(path) <= longest {
+	if len(path) <= maxPathBytes {
 		return path, func() {}, nil
 	}
 	dir, err := filepath.Abs(filepath.Dir(path))
@@ -109,7 +109,7 @@ func shortened(path string) (short string, done func(), err error) {
 	done = func() { _ = os.RemoveAll(temp) } // the system cleans up that directory anyway
 	link := filepath.Join(temp, "d")
 	short = filepath.Join(link, filepath.Base(path))
-	if len(short) > longest {
+	if len(short) > maxPathBytes {
 		err = fmt.Errorf("%s is too long for a socket, and so is %s: set TMPDIR to a shorter directory, or move the data directory", path, short)
 	} else {
 		err = os.Symlink(dir, link)

@@ -22,30 +22,30 @@ import (
 type Use string
 
 const (
-	// Nodes identifies the nodes of the control plane to each other.
-	Nodes Use = "nodes"
-	// API identifies the nodes to clients.
-	API Use = "api"
-	// Clients identifies clients of the API to the nodes.
-	Clients Use = "clients"
+	// UseNodes is for the certificates that identify the nodes of the control plane to each other.
+	UseNodes Use = "nodes"
+	// UseAPI is for the certificates that identify the nodes to API clients.
+	UseAPI Use = "api"
+	// UseClients is for the certificates that identify API clients to the nodes.
+	UseClients Use = "clients"
 )
 
 // Uses lists all uses.
-var Uses = []Use{Nodes, API, Clients}
+var Uses = []Use{UseNodes, UseAPI, UseClients}
 
 const (
-	// AuthorityLife is the lifetime of authorities.
-	AuthorityLife = 10 * 365 * 24 * time.Hour
-	// CertificateLife is the default lifetime of the certificates that they sign. Renewal causes no
-	// interruption; the lifetime is a year for the sake of people who renew by hand.
-	CertificateLife = 365 * 24 * time.Hour
+	// AuthorityLifetime is the lifetime of authorities.
+	AuthorityLifetime = 10 * 365 * 24 * time.Hour
+	// CertificateLifetime is the default lifetime of the certificates that an authority signs. Renewal causes no
+	// interruption, so it could be shorter; it is a year because some operators renew by hand.
+	CertificateLifetime = 365 * 24 * time.Hour
 	// skew is how far clocks may differ. Certificates are backdated by this much.
 	skew = time.Hour
 )
 
-// NodeRole returns the name in the certificates of a control plane's nodes. A certificate from the
-// same authority for any other name does not grant access to their port.
-func NodeRole(cluster string) string { return "server." + cluster }
+// NodeDNSName returns the DNS name that the certificates of all nodes of a control plane carry. A certificate for any
+// other name gives no access to the node-to-node port, even if the same authority signed it.
+func NodeDNSName(cluster string) string { return "server." + cluster }
 
 // Pair is a certificate and its key, in PEM.
 type Pair struct{ Cert, Key []byte }
@@ -65,7 +65,7 @@ func NewAuthority(use Use, cluster string, now time.Time) (Pair, error) {
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{cluster}, CommonName: fmt.Sprintf("%s of %s", use, cluster)},
-		NotBefore: now.Add(-skew), NotAfter: now.Add(AuthorityLife),
+		NotBefore: now.Add(-skew), NotAfter: now.Add(AuthorityLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
@@ -101,14 +101,15 @@ func (a *Authority) Issue(subject Subject, now time.Time, life time.Duration) (P
 	}
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: subject.Name}, KeyUsage: x509.KeyUsageDigitalSignature}
 	subject.into(template)
-	if err := a.lasts(template, now, life); err != nil {
+	if err := a.setValidity(template, now, life); err != nil {
 		return Pair{}, err
 	}
 	return pairOf(template, a.Cert, key, a.key)
 }
 
-// longestSpan is within the 825 days that macOS allows a server's certificate.
-const longestSpan = 820 * 24 * time.Hour
+// maxValidityPeriod keeps a renewed certificate's validity period below the 825 days that macOS allows for a server
+// certificate.
+const maxValidityPeriod = 820 * 24 * time.Hour
 
 // Renew creates a certificate with the content and the key of an earlier one, and a new validity
 // period. hosts, if any, replace the earlier hosts.
@@ -123,21 +124,22 @@ func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Ti
 	}
 	if earlier.IsCA {
 		template.NotBefore, template.NotAfter = now.Add(-skew), now.Add(life)
-	} else if err := a.lasts(template, now, life); err != nil {
+	} else if err := a.setValidity(template, now, life); err != nil {
 		return nil, err
 	}
-	// A site with a slow clock accepted the former start, so that stays. But the whole span of a leaf is limited, or
-	// Apple's systems would refuse it, and a short-lived one would always be Due.
+	// Keep the earlier certificate's NotBefore if possible, so that a site with a slow clock that accepted it also
+	// accepts the new certificate. For a leaf certificate, limit this backdating: Apple's systems refuse long validity
+	// periods, and a short-lived certificate would always be due for renewal.
 	further := template.NotBefore.Sub(earlier.NotBefore)
 	if !earlier.IsCA {
-		further = min(further, life, longestSpan-life-skew)
+		further = min(further, life, maxValidityPeriod-life-skew)
 	}
 	template.NotBefore = template.NotBefore.Add(-max(0, further))
 	return certificate(template, a.Cert, earlier.PublicKey, a.key)
 }
 
-// Is reports whether a certificate is the authority's own, current or earlier.
-func (a *Authority) Is(cert *x509.Certificate) bool {
+// IsOwnCertificate reports whether a certificate is the authority's own, current or earlier.
+func (a *Authority) IsOwnCertificate(cert *x509.Certificate) bool {
 	return bytes.Equal(cert.RawSubjectPublicKeyInfo, a.Cert.RawSubjectPublicKeyInfo)
 }
 
@@ -146,8 +148,8 @@ func (a *Authority) Signed(cert *x509.Certificate) bool {
 	return cert.CheckSignatureFrom(a.Cert) == nil
 }
 
-// lasts sets the validity period of a certificate, which never outlasts its authority.
-func (a *Authority) lasts(template *x509.Certificate, now time.Time, life time.Duration) error {
+// setValidity sets the validity period of a certificate, which never outlasts its authority.
+func (a *Authority) setValidity(template *x509.Certificate, now time.Time, life time.Duration) error {
 	if !now.Before(a.Cert.NotAfter) {
 		return fmt.Errorf("the authority %q expired on %s; renew it first", a.Cert.Subject.CommonName, day(a.Cert.NotAfter))
 	}
@@ -183,8 +185,8 @@ func certificate(template, parent *x509.Certificate, public crypto.PublicKey, si
 	return pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: der}), nil
 }
 
-// Certificates reads all certificates of a file in PEM.
-func Certificates(data []byte) ([]*x509.Certificate, error) {
+// ParseCertificates reads all certificates of a file in PEM.
+func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 	var found []*x509.Certificate
 	for block, rest := pem.Decode(secretfile.PEM(data)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != pemCertificate {
@@ -207,11 +209,11 @@ func UseOf(cert *x509.Certificate) (Use, bool) {
 	server, client := slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth), slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
 	switch {
 	case server && client:
-		return Nodes, true
+		return UseNodes, true
 	case server:
-		return API, true
+		return UseAPI, true
 	case client:
-		return Clients, true
+		return UseClients, true
 	}
 	return "", false
 }

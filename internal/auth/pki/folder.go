@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// File names. A node's settings refer to the files in the node's folder.
+// The names of the files in the subfolder of a node or a client. A node's settings refer to these files.
 const (
 	NodeCert, NodeKey     = "node.crt", "node.key"
 	APICert, APIKey       = "api.crt", "api.key"
@@ -23,13 +23,13 @@ const (
 	certSuffix = ".crt"
 )
 
-// AuthorityCert returns the name of the file with an authority's certificate.
-func AuthorityCert(use Use) string { return string(use) + "-ca" + certSuffix }
+// AuthorityCertFile returns the name of the file with an authority's certificate.
+func AuthorityCertFile(use Use) string { return string(use) + "-ca" + certSuffix }
 
 func authorityKey(use Use) string { return string(use) + "-ca.key" }
 
-// Folder holds the authorities, and a subfolder for each node and client with exactly the files
-// that it needs. Keys in it are never overwritten.
+// Folder is a directory that holds the certificate authorities, and a subfolder for each node and client with exactly
+// the files that this node or client needs. Private keys in it are never overwritten.
 type Folder struct {
 	Path string
 	Now  func() time.Time
@@ -51,7 +51,7 @@ func (f Folder) Init(cluster string) (made []string, err error) {
 	for _, use := range Uses {
 		switch authority, err := f.authority(use); {
 		case err == nil && authority.Cluster() != cluster:
-			return made, fmt.Errorf("%s belongs to the cluster %q, not to %q; use another folder", f.file(AuthorityCert(use)), authority.Cluster(), cluster)
+			return made, fmt.Errorf("%s belongs to the cluster %q, not to %q; use another folder", f.file(AuthorityCertFile(use)), authority.Cluster(), cluster)
 		case err == nil:
 			continue
 		case !errors.Is(err, fs.ErrNotExist):
@@ -61,7 +61,7 @@ func (f Folder) Init(cluster string) (made []string, err error) {
 		if err != nil {
 			return made, err
 		}
-		cert, key := f.file(AuthorityCert(use)), f.file(authorityKey(use))
+		cert, key := f.file(AuthorityCertFile(use)), f.file(authorityKey(use))
 		if err := writePair(pair, cert, key); err != nil {
 			return made, err
 		}
@@ -79,7 +79,7 @@ func (f Folder) Init(cluster string) (made []string, err error) {
 
 // authority reads one of the folder's authorities.
 func (f Folder) authority(use Use) (*Authority, error) {
-	certFile, keyFile := f.file(AuthorityCert(use)), f.file(authorityKey(use))
+	certFile, keyFile := f.file(AuthorityCertFile(use)), f.file(authorityKey(use))
 	cert, certErr := os.ReadFile(certFile)
 	key, keyErr := os.ReadFile(keyFile)
 	if errors.Is(certErr, fs.ErrNotExist) != errors.Is(keyErr, fs.ErrNotExist) {
@@ -95,7 +95,8 @@ func (f Folder) authority(use Use) (*Authority, error) {
 	return authority, nil
 }
 
-// known is like authority, for commands that require the authority to exist.
+// known is like Folder.authority, for commands that require the authority to exist: if it is missing, the error says
+// how to create it.
 func (f Folder) known(use Use) (*Authority, error) {
 	authority, err := f.authority(use)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -104,19 +105,19 @@ func (f Folder) known(use Use) (*Authority, error) {
 	return authority, err
 }
 
-// Node creates the folder of a node that clients reach at hosts. It holds the node's certificates
+// CreateNode creates the folder of a node that clients reach at hosts. It holds the node's certificates
 // and keys, the trusted authorities without their keys, and the gossip keys.
-func (f Folder) Node(name string, hosts []string, life time.Duration) error {
+func (f Folder) CreateNode(name string, hosts []string, life time.Duration) error {
 	for _, host := range hosts {
 		if err := CheckHost(host); err != nil {
 			return err
 		}
 	}
-	nodes, err := f.known(Nodes)
+	nodes, err := f.known(UseNodes)
 	if err != nil {
 		return err
 	}
-	api, err := f.known(API)
+	api, err := f.known(UseAPI)
 	if err != nil {
 		return err
 	}
@@ -124,18 +125,18 @@ func (f Folder) Node(name string, hosts []string, life time.Duration) error {
 		hosts = []string{name}
 	}
 	return f.member(name, life, []issue{
-		{nodes, Subject{Name: name, Use: Nodes, Cluster: nodes.Cluster()}, NodeCert, NodeKey},
-		{api, Subject{Name: name, Use: API, Hosts: hosts}, APICert, APIKey},
-	}, AuthorityCert(Nodes), AuthorityCert(API), AuthorityCert(Clients), GossipFile)
+		{nodes, Subject{Name: name, Use: UseNodes, Cluster: nodes.Cluster()}, NodeCert, NodeKey},
+		{api, Subject{Name: name, Use: UseAPI, Hosts: hosts}, APICert, APIKey},
+	}, AuthorityCertFile(UseNodes), AuthorityCertFile(UseAPI), AuthorityCertFile(UseClients), GossipFile)
 }
 
-// Client creates the folder of a client.
-func (f Folder) Client(name string, life time.Duration) error {
-	clients, err := f.known(Clients)
+// CreateClient creates the folder of a client.
+func (f Folder) CreateClient(name string, life time.Duration) error {
+	clients, err := f.known(UseClients)
 	if err != nil {
 		return err
 	}
-	return f.member(name, life, []issue{{clients, Subject{Name: name, Use: Clients}, ClientCert, ClientKey}}, AuthorityCert(API))
+	return f.member(name, life, []issue{{clients, Subject{Name: name, Use: UseClients}, ClientCert, ClientKey}}, AuthorityCertFile(UseAPI))
 }
 
 // issue describes a certificate to create, and its files.
@@ -145,7 +146,7 @@ type issue struct {
 	cert, key string
 }
 
-// member creates a folder with certificates and copies of shared files.
+// member creates the subfolder of a node or a client, with new certificates and copies of the shared files.
 func (f Folder) member(name string, life time.Duration, issues []issue, shared ...string) error {
 	if err := CheckName(name); err != nil {
 		return err

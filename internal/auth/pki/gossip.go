@@ -23,8 +23,8 @@ func NewGossipKey() string {
 	return base64.StdEncoding.EncodeToString(key)
 }
 
-// GossipKeys parses a gossip key file. Its errors give the line number and never quote a key.
-func GossipKeys(text string) ([][]byte, error) {
+// ParseGossipKeys parses a gossip key file. Its errors give the line number and never quote a key.
+func ParseGossipKeys(text string) ([][]byte, error) {
 	var keys [][]byte
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)

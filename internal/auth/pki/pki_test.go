@@ -42,7 +42,7 @@ func read(t *testing.T, parts ...string) []byte {
 
 func readCert(t *testing.T, parts ...string) *x509.Certificate {
 	t.Helper()
-	certs, err := Certificates(read(t, parts...))
+	certs, err := ParseCertificates(read(t, parts...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,10 +81,10 @@ func names(files map[string]string) map[string]bool {
 func TestFolderOfMembers(t *testing.T) {
 	t.Parallel()
 	f := newFolder(t, time.Now())
-	if err := f.Node("n1", []string{"n1.example.com", "10.0.0.1"}, CertificateLife); err != nil {
+	if err := f.CreateNode("n1", []string{"n1.example.com", "10.0.0.1"}, CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Client("ci", CertificateLife); err != nil {
+	if err := f.CreateClient("ci", CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
 	want := map[string]bool{
@@ -129,7 +129,7 @@ func TestFolderOfMembers(t *testing.T) {
 func TestKeysStay(t *testing.T) {
 	t.Parallel()
 	f := newFolder(t, time.Now())
-	if err := f.Node("n1", nil, CertificateLife); err != nil {
+	if err := f.CreateNode("n1", nil, CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
 	before := contents(t, f.Path)
@@ -139,9 +139,9 @@ func TestKeysStay(t *testing.T) {
 	}{
 		"init again":       {func() error { made, err := f.Init("shop"); return errorIf(len(made) > 0, err) }, ""},
 		"another cluster":  {func() error { _, err := f.Init("other"); return err }, `belongs to the cluster "shop", not to "other"`},
-		"issue again":      {func() error { return f.Node("n1", nil, CertificateLife) }, "tls renew"},
-		"a path as a name": {func() error { return f.Node("../n1", nil, CertificateLife) }, "must be 1 to 63"},
-		"no host":          {func() error { return f.Node("n2", []string{"https://n2"}, CertificateLife) }, "is not the name or the address of a host"},
+		"issue again":      {func() error { return f.CreateNode("n1", nil, CertificateLifetime) }, "tls renew"},
+		"a path as a name": {func() error { return f.CreateNode("../n1", nil, CertificateLifetime) }, "must be 1 to 63"},
+		"no host":          {func() error { return f.CreateNode("n2", []string{"https://n2"}, CertificateLifetime) }, "is not the name or the address of a host"},
 	} {
 		err := tt.do()
 		if tt.says == "" && err != nil || tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)) {
@@ -174,12 +174,12 @@ func TestRenew(t *testing.T) {
 	t.Parallel()
 	begun := time.Now().Add(-300 * 24 * time.Hour)
 	f := newFolder(t, begun)
-	if err := f.Node("n1", []string{"old.example.com"}, CertificateLife); err != nil {
+	if err := f.CreateNode("n1", []string{"old.example.com"}, CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
 	before := contents(t, f.file("n1"))
 	f.Now = time.Now
-	renewed, err := f.Renew(f.file("n1"), []string{"new.example.com"}, CertificateLife)
+	renewed, err := f.Renew(f.file("n1"), []string{"new.example.com"}, CertificateLifetime)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,13 +208,13 @@ func TestRenew(t *testing.T) {
 	// A renewed authority goes on vouching for what it signed, and its copies follow.
 	authority := f.file("nodes-ca.crt")
 	earlier := read(t, authority)
-	if _, err := f.Renew(authority, nil, CertificateLife); err != nil {
+	if _, err := f.Renew(authority, nil, CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Equal(earlier, read(t, authority)) {
 		t.Error("the authority was not renewed")
 	}
-	if renewed, err = f.Renew(f.file("n1/nodes-ca.crt"), nil, CertificateLife); err != nil || len(renewed) != 1 {
+	if renewed, err = f.Renew(f.file("n1/nodes-ca.crt"), nil, CertificateLifetime); err != nil || len(renewed) != 1 {
 		t.Errorf("copy: %q, %v", renewed, err)
 	}
 	if !bytes.Equal(read(t, f.Path, "n1", "nodes-ca.crt"), read(t, authority)) {
@@ -228,10 +228,10 @@ func TestRenew(t *testing.T) {
 
 	// Strangers' certificates are not ours to renew.
 	stranger := newFolder(t, time.Now())
-	if err := stranger.Client("ci", CertificateLife); err != nil {
+	if err := stranger.CreateClient("ci", CertificateLifetime); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Renew(stranger.file("ci/client.crt"), nil, CertificateLife); err == nil || !strings.Contains(err.Error(), "none of the authorities") {
+	if _, err := f.Renew(stranger.file("ci/client.crt"), nil, CertificateLifetime); err == nil || !strings.Contains(err.Error(), "none of the authorities") {
 		t.Errorf("a stranger's certificate: %v", err)
 	}
 }
@@ -242,18 +242,18 @@ func TestGossipKeys(t *testing.T) {
 	for text, want := range map[string]int{
 		first: 1, first + "\n" + second + "\n": 2, "# new\r\n\r\n " + first + " \r\n": 1, "MDEyMzQ1Njc4OWFiY2RlZg==": 1,
 	} {
-		if keys, err := GossipKeys(text); err != nil || len(keys) != want {
+		if keys, err := ParseGossipKeys(text); err != nil || len(keys) != want {
 			t.Errorf("%q: %d keys, %v, want %d", text, len(keys), err, want)
 		}
 	}
 	for text, want := range map[string]string{
 		"": "holds no key", "# none\n": "holds no key", first + "\ncanary secret": "line 2 is not a key", "c2hvcnQ=": "line 1 is not a key",
 	} {
-		if _, err := GossipKeys(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
+		if _, err := ParseGossipKeys(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}
-	one, err := GossipKeys(first + "\n" + second)
+	one, err := ParseGossipKeys(first + "\n" + second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,7 +274,7 @@ func TestDue(t *testing.T) {
 		{90 * day, 31 * day, false}, {90 * day, 29 * day, true}, {3 * day, 2 * day, false}, {3 * day, day / 2, true},
 	} {
 		cert := &x509.Certificate{NotBefore: now.Add(tt.left - tt.life), NotAfter: now.Add(tt.left)}
-		if got := Due(cert, now); got != tt.want {
+		if got := NeedsRenewal(cert, now); got != tt.want {
 			t.Errorf("%v of %v left: due is %t", tt.left, tt.life, got)
 		}
 	}
@@ -290,18 +290,18 @@ func TestWatched(t *testing.T) {
 		"all is well":             {0, 0, ""},
 		"the certificate is due":  {350 * 24 * time.Hour, 350 * 24 * time.Hour, `the certificate of "n1" for nodes ends on `},
 		"the certificate ended":   {400 * 24 * time.Hour, 400 * 24 * time.Hour, `the certificate of "n1" for nodes ended on `},
-		"the authority ends soon": {AuthorityLife - 24*time.Hour, 0, "ends on "},
+		"the authority ends soon": {AuthorityLifetime - 24*time.Hour, 0, "ends on "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFolder(t, time.Now().Add(-tt.begun))
 			f.Now = at(time.Now().Add(-tt.node))
-			if err := f.Node("n1", nil, CertificateLife); err != nil {
+			if err := f.CreateNode("n1", nil, CertificateLifetime); err != nil {
 				t.Fatal(err)
 			}
 			var log strings.Builder
 			logger := slog.New(slog.NewTextHandler(&log, nil))
-			w := &Watched{Use: Nodes, Logger: logger, Files: secretfile.NewTLS(secretfile.TLSConfig{
+			w := &ExpiryMonitor{Use: UseNodes, Logger: logger, Files: secretfile.NewTLS(secretfile.TLSConfig{
 				CAFile: f.file("n1", "nodes-ca.crt"), CertFile: f.file("n1", "node.crt"), KeyFile: f.file("n1", "node.key"),
 			}, logger)}
 			ctx, cancel := context.WithCancel(t.Context())
@@ -329,7 +329,7 @@ func TestRenewKeepsTheStart(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	now := time.Now().Truncate(time.Second)
-	pair, err := NewAuthority(API, "c", now)
+	pair, err := NewAuthority(UseAPI, "c", now)
 	a, loadErr := LoadAuthority(pair)
 	if err != nil || loadErr != nil {
 		t.Fatal(err, loadErr)
@@ -346,8 +346,8 @@ func TestRenewKeepsTheStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := now.Sub(cert.NotBefore); got != c.want || Due(cert, now) {
-			t.Errorf("%+v: it starts %v ago; due: %v", c, got, Due(cert, now))
+		if got := now.Sub(cert.NotBefore); got != c.want || NeedsRenewal(cert, now) {
+			t.Errorf("%+v: it starts %v ago; due: %v", c, got, NeedsRenewal(cert, now))
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (f Folder) renewFile(file string, hosts []string, life time.Duration) (bool
 	if err != nil {
 		return false, err
 	}
-	certs, err := Certificates(data)
+	certs, err := ParseCertificates(data)
 	if err != nil {
 		return false, err
 	}
@@ -57,13 +57,13 @@ func (f Folder) renewFile(file string, hosts []string, life time.Duration) (bool
 		if err != nil {
 			return false, err
 		}
-		if authority.Is(certs[0]) {
+		if authority.IsOwnCertificate(certs[0]) {
 			return f.renewAuthority(authority, use, file, data)
 		}
 		if !authority.Signed(certs[0]) {
 			continue
 		}
-		if use != API {
+		if use != UseAPI {
 			hosts = nil
 		}
 		fresh, err := authority.Renew(certs[0], hosts, f.Now(), life)
@@ -75,12 +75,12 @@ func (f Folder) renewFile(file string, hosts []string, life time.Duration) (bool
 	return false, fmt.Errorf("none of the authorities in %s has signed the certificate of %q", f.Path, certs[0].Subject.CommonName)
 }
 
-// renewAuthority renews an authority in the folder that holds its key. Anywhere else, its
-// certificate is a copy, and is just updated.
+// renewAuthority handles a file that holds an authority's own certificate. The original, next to the authority's key,
+// is renewed. Any other such file is a copy, and is only updated from the original.
 func (f Folder) renewAuthority(authority *Authority, use Use, file string, data []byte) (bool, error) {
-	own := f.file(AuthorityCert(use))
+	own := f.file(AuthorityCertFile(use))
 	if filepath.Clean(file) == own {
-		fresh, err := authority.Renew(authority.Cert, nil, f.Now(), AuthorityLife)
+		fresh, err := authority.Renew(authority.Cert, nil, f.Now(), AuthorityLifetime)
 		if err != nil {
 			return false, err
 		}

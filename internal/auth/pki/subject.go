@@ -20,13 +20,13 @@ type Subject struct {
 
 func (s Subject) into(template *x509.Certificate) {
 	switch s.Use {
-	case Nodes:
+	case UseNodes:
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-		template.DNSNames = []string{NodeRole(s.Cluster)}
-	case API:
+		template.DNSNames = []string{NodeDNSName(s.Cluster)}
+	case UseAPI:
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 		s.hostsInto(template)
-	case Clients:
+	case UseClients:
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
 }

@@ -12,28 +12,29 @@ const (
 	mountedCert, mountedKey, mountedCA = "tls.crt", "tls.key", "ca.crt"
 )
 
-// Shared is the material that the nodes of a control plane in Kubernetes share. Each part maps file
-// names to contents.
-type Shared struct {
-	// Authorities are only for the component that creates the other parts.
+// KubernetesSecrets holds the certificates and keys that the nodes of a control plane in Kubernetes share. Each field
+// maps file names to contents.
+type KubernetesSecrets struct {
+	// Authorities holds the certificate authorities with their private keys. Only the component that fills the other
+	// fields needs them.
 	Authorities map[string]string
 	// Nodes and API each hold a certificate, its key and its authority's certificate. Gossip holds
 	// the gossip keys.
 	Nodes, API, Gossip map[string]string
-	// Public is for clients: the authority of the API.
+	// Public holds what clients need: the certificate of the API's authority.
 	Public map[string]string
 }
 
-// CompleteGossip creates the gossip key if there is none.
-func (s Shared) CompleteGossip() {
+// EnsureGossipKey creates the gossip key if there is none.
+func (s KubernetesSecrets) EnsureGossipKey() {
 	if s.Gossip[GossipFile] == "" {
 		s.Gossip[GossipFile] = NewGossipKey() + "\n"
 	}
 }
 
-// Complete creates what is missing and renews what is due. It never replaces a key. Clients reach
-// the API at hosts.
-func (s Shared) Complete(cluster string, hosts []string, now time.Time) error {
+// Ensure creates the authorities, certificates and keys that are missing, and renews the certificates that expire soon.
+// It never replaces a key. hosts are the names at which clients reach the API.
+func (s KubernetesSecrets) Ensure(cluster string, hosts []string, now time.Time) error {
 	if err := CheckName(cluster); err != nil {
 		return fmt.Errorf("name of the cluster: %w", err)
 	}
@@ -42,32 +43,32 @@ func (s Shared) Complete(cluster string, hosts []string, now time.Time) error {
 			return err
 		}
 	}
-	s.CompleteGossip()
+	s.EnsureGossipKey()
 	authorities := map[Use]*Authority{}
 	for _, use := range Uses {
-		orphans := map[Use]string{Nodes: s.Nodes[mountedKey], API: s.API[mountedKey]}[use] != ""
+		orphans := map[Use]string{UseNodes: s.Nodes[mountedKey], UseAPI: s.API[mountedKey]}[use] != ""
 		authority, err := s.authority(use, cluster, orphans, now)
 		if err != nil {
 			return err
 		}
 		authorities[use] = authority
 	}
-	if err := member(s.Nodes, authorities[Nodes], Subject{Name: cluster, Use: Nodes, Cluster: cluster}, now); err != nil {
+	if err := member(s.Nodes, authorities[UseNodes], Subject{Name: cluster, Use: UseNodes, Cluster: cluster}, now); err != nil {
 		return fmt.Errorf("certificate of the nodes: %w", err)
 	}
-	if err := member(s.API, authorities[API], Subject{Name: cluster, Use: API, Hosts: hosts}, now); err != nil {
+	if err := member(s.API, authorities[UseAPI], Subject{Name: cluster, Use: UseAPI, Hosts: hosts}, now); err != nil {
 		return fmt.Errorf("certificate of the API: %w", err)
 	}
-	s.Nodes[mountedCA] = s.Authorities[AuthorityCert(Nodes)]
-	s.API[mountedCA], s.Public[mountedCA] = s.Authorities[AuthorityCert(API)], s.Authorities[AuthorityCert(API)]
-	s.API[AuthorityCert(Clients)] = s.Authorities[AuthorityCert(Clients)]
+	s.Nodes[mountedCA] = s.Authorities[AuthorityCertFile(UseNodes)]
+	s.API[mountedCA], s.Public[mountedCA] = s.Authorities[AuthorityCertFile(UseAPI)], s.Authorities[AuthorityCertFile(UseAPI)]
+	s.API[AuthorityCertFile(UseClients)] = s.Authorities[AuthorityCertFile(UseClients)]
 	return nil
 }
 
-// authority reads, renews or creates an authority. It refuses to create one if there are orphans:
-// certificates of a lost authority, which a new one could not vouch for.
-func (s Shared) authority(use Use, cluster string, orphans bool, now time.Time) (*Authority, error) {
-	certName, keyName := AuthorityCert(use), authorityKey(use)
+// authority reads, renews or creates an authority. orphans is true if certificates for this use already exist. A
+// missing authority is then an error, because those certificates would not verify against a new one.
+func (s KubernetesSecrets) authority(use Use, cluster string, orphans bool, now time.Time) (*Authority, error) {
+	certName, keyName := AuthorityCertFile(use), authorityKey(use)
 	pair := Pair{Cert: []byte(s.Authorities[certName]), Key: []byte(s.Authorities[keyName])}
 	if len(pair.Cert) == 0 && len(pair.Key) == 0 {
 		if orphans {
@@ -84,8 +85,8 @@ func (s Shared) authority(use Use, cluster string, orphans bool, now time.Time) 
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", certName, keyName, err)
 	}
-	if Due(authority.Cert, now) {
-		if pair.Cert, err = authority.Renew(authority.Cert, nil, now, AuthorityLife); err != nil {
+	if NeedsRenewal(authority.Cert, now) {
+		if pair.Cert, err = authority.Renew(authority.Cert, nil, now, AuthorityLifetime); err != nil {
 			return nil, err
 		}
 		if authority, err = LoadAuthority(pair); err != nil {
@@ -96,27 +97,28 @@ func (s Shared) authority(use Use, cluster string, orphans bool, now time.Time) 
 	return authority, nil
 }
 
-// member creates a certificate and its key in files, or renews the existing certificate.
+// member puts a new certificate and its key into the map files. If a certificate is already there, it is renewed when
+// it expires soon or its hosts have changed.
 func member(files map[string]string, by *Authority, subject Subject, now time.Time) error {
 	if (files[mountedCert] == "") != (files[mountedKey] == "") {
 		return fmt.Errorf("only one of %s and %s exists; put the other one back", mountedCert, mountedKey)
 	}
 	if files[mountedCert] == "" {
-		pair, err := by.Issue(subject, now, CertificateLife)
+		pair, err := by.Issue(subject, now, CertificateLifetime)
 		files[mountedCert], files[mountedKey] = string(pair.Cert), string(pair.Key)
 		return err
 	}
-	certs, err := Certificates([]byte(files[mountedCert]))
+	certs, err := ParseCertificates([]byte(files[mountedCert]))
 	if err != nil {
 		return err
 	}
 	if !by.Signed(certs[0]) {
 		return fmt.Errorf("it is from another authority, %q: to keep that authority, set tls.source", certs[0].Issuer.CommonName)
 	}
-	if !Due(certs[0], now) && (len(subject.Hosts) == 0 || sameHosts(certs[0], subject.Hosts)) {
+	if !NeedsRenewal(certs[0], now) && (len(subject.Hosts) == 0 || sameHosts(certs[0], subject.Hosts)) {
 		return nil
 	}
-	renewed, err := by.Renew(certs[0], subject.Hosts, now, CertificateLife)
+	renewed, err := by.Renew(certs[0], subject.Hosts, now, CertificateLifetime)
 	if err == nil {
 		files[mountedCert] = string(renewed)
 	}

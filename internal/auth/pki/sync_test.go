@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-func newShared() Shared {
-	return Shared{Authorities: map[string]string{}, Nodes: map[string]string{}, API: map[string]string{}, Gossip: map[string]string{}, Public: map[string]string{}}
+func newShared() KubernetesSecrets {
+	return KubernetesSecrets{Authorities: map[string]string{}, Nodes: map[string]string{}, API: map[string]string{}, Gossip: map[string]string{}, Public: map[string]string{}}
 }
 
 // shown gives the certificate that files hold, with the right key.
@@ -42,15 +42,15 @@ func TestComplete(t *testing.T) {
 	s := newShared()
 	complete := func(at time.Time, hosts ...string) {
 		t.Helper()
-		if err := s.Complete("pm", hosts, at); err != nil {
+		if err := s.Ensure("pm", hosts, at); err != nil {
 			t.Fatal(err)
 		}
-		verified(t, s.Nodes, NodeRole("pm"), at, x509.ExtKeyUsageClientAuth)
+		verified(t, s.Nodes, NodeDNSName("pm"), at, x509.ExtKeyUsageClientAuth)
 		verified(t, s.API, "pm-0.pm-peers.oaas", at, x509.ExtKeyUsageServerAuth)
 		verified(t, s.API, "127.0.0.1", at, x509.ExtKeyUsageServerAuth)
 	}
 	complete(now, hosts...)
-	first := Shared{maps.Clone(s.Authorities), maps.Clone(s.Nodes), maps.Clone(s.API), maps.Clone(s.Gossip), maps.Clone(s.Public)}
+	first := KubernetesSecrets{maps.Clone(s.Authorities), maps.Clone(s.Nodes), maps.Clone(s.API), maps.Clone(s.Gossip), maps.Clone(s.Public)}
 	same := func(what string) {
 		t.Helper()
 		for name, pair := range map[string][2]map[string]string{
@@ -69,16 +69,16 @@ func TestComplete(t *testing.T) {
 	if !maps.Equal(s.Nodes, first.Nodes) || !maps.Equal(s.API, first.API) || !maps.Equal(s.Authorities, first.Authorities) {
 		t.Error("something changed that was complete")
 	}
-	complete(now.Add(CertificateLife-24*time.Hour), hosts...)
+	complete(now.Add(CertificateLifetime-24*time.Hour), hosts...)
 	same("renewed")
-	complete(now.Add(CertificateLife), append(hosts, "pm.example.com")...)
+	complete(now.Add(CertificateLifetime), append(hosts, "pm.example.com")...)
 	same("another host")
-	verified(t, s.API, "pm.example.com", now.Add(CertificateLife), x509.ExtKeyUsageServerAuth)
-	complete(now.Add(AuthorityLife-24*time.Hour), hosts...)
-	complete(now.Add(AuthorityLife+24*time.Hour), hosts...)
+	verified(t, s.API, "pm.example.com", now.Add(CertificateLifetime), x509.ExtKeyUsageServerAuth)
+	complete(now.Add(AuthorityLifetime-24*time.Hour), hosts...)
+	complete(now.Add(AuthorityLifetime+24*time.Hour), hosts...)
 	same("after all authorities ended")
 	clear(s.API)
-	complete(now.Add(AuthorityLife+25*time.Hour), hosts...)
+	complete(now.Add(AuthorityLifetime+25*time.Hour), hosts...)
 }
 
 // TestCompleteRefuses covers inputs that would leave nodes unable to trust each other.
@@ -86,25 +86,25 @@ func TestCompleteRefuses(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, tt := range map[string]struct {
-		spoil func(s Shared)
+		spoil func(s KubernetesSecrets)
 		want  string
 	}{
-		"authorities lost": {func(s Shared) { clear(s.Authorities) }, "nodes is gone"},
-		"key lost":         {func(s Shared) { delete(s.Nodes, "tls.key") }, "exists; put the other one back"},
-		"of somebody else": {func(s Shared) {
+		"authorities lost": {func(s KubernetesSecrets) { clear(s.Authorities) }, "nodes is gone"},
+		"key lost":         {func(s KubernetesSecrets) { delete(s.Nodes, "tls.key") }, "exists; put the other one back"},
+		"of somebody else": {func(s KubernetesSecrets) {
 			other := newShared()
-			if err := other.Complete("other", []string{"x"}, now); err != nil {
+			if err := other.Ensure("other", []string{"x"}, now); err != nil {
 				t.Error(err)
 			}
 			maps.Copy(s.API, other.API)
 		}, "another authority"},
 	} {
 		s := newShared()
-		if err := s.Complete("pm", []string{"pm"}, now); err != nil {
+		if err := s.Ensure("pm", []string{"pm"}, now); err != nil {
 			t.Fatal(err)
 		}
 		tt.spoil(s)
-		if err := s.Complete("pm", []string{"pm"}, now); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if err := s.Ensure("pm", []string{"pm"}, now); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got error %v, want %q in it", name, err, tt.want)
 		}
 	}

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// lookInterval is the interval at which certificate files are checked, even without new
+	// fileCheckInterval is the interval at which certificate files are checked, even without new
 	// connections.
-	lookInterval = 10 * time.Second
-	// warnInterval is the interval between warnings that a certificate is due.
+	fileCheckInterval = 10 * time.Second
+	// warnInterval is the interval between warnings that a certificate needs renewal.
 	warnInterval = 24 * time.Hour
 )
 
-// Watched is a certificate in use, together with its authorities.
-type Watched struct {
+// ExpiryMonitor watches the files of a certificate in use and of its authorities, and warns before they expire.
+type ExpiryMonitor struct {
 	Files  *secretfile.TLS
 	Use    Use
 	Logger *slog.Logger
@@ -32,14 +32,15 @@ type Watched struct {
 	ending atomic.Pointer[x509.Certificate]
 }
 
-// look finds which expires first: the certificate, or the longest-lived of the authorities.
-func (w *Watched) look() {
+// checkExpiry rereads the files, and stores in ending whichever expires first: the certificate, or the longest-lived of
+// the authorities.
+func (w *ExpiryMonitor) checkExpiry() {
 	state, err := w.Files.State()
 	if err != nil {
 		return // the files have never been usable
 	}
 	first := state.Config.Certificates[0].Leaf
-	if authorities, err := Certificates(state.Authorities); err == nil && len(authorities) > 0 {
+	if authorities, err := ParseCertificates(state.Authorities); err == nil && len(authorities) > 0 {
 		last := slices.MaxFunc(authorities, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if !last.NotAfter.After(first.NotAfter) {
 			first = last
@@ -50,9 +51,9 @@ func (w *Watched) look() {
 
 // Warning returns a warning if the certificate is due for renewal, and otherwise "". It does no
 // I/O.
-func (w *Watched) Warning() string {
+func (w *ExpiryMonitor) Warning() string {
 	now, cert := time.Now(), w.ending.Load()
-	if cert == nil || !Due(cert, now) {
+	if cert == nil || !NeedsRenewal(cert, now) {
 		return ""
 	}
 	ends := "ends"
@@ -63,8 +64,8 @@ func (w *Watched) Warning() string {
 }
 
 // Run watches the files until ctx ends, and warns before the certificate expires.
-func (w *Watched) Run(ctx context.Context, set *metrics.Set) {
-	w.look()
+func (w *ExpiryMonitor) Run(ctx context.Context, set *metrics.Set) {
+	w.checkExpiry()
 	set.GetOrCreateGauge(fmt.Sprintf(`oprc_tls_expiry_seconds{use=%q}`, w.Use), func() float64 {
 		cert := w.ending.Load()
 		if cert == nil {
@@ -72,7 +73,7 @@ func (w *Watched) Run(ctx context.Context, set *metrics.Set) {
 		}
 		return time.Until(cert.NotAfter).Seconds()
 	})
-	tick := time.NewTicker(lookInterval)
+	tick := time.NewTicker(fileCheckInterval)
 	defer tick.Stop()
 	var warned time.Time
 	for {
@@ -82,7 +83,7 @@ func (w *Watched) Run(ctx context.Context, set *metrics.Set) {
 		}
 		select {
 		case <-tick.C:
-			w.look()
+			w.checkExpiry()
 		case <-ctx.Done():
 			return
 		}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// maxBytes limits the size of a secret file. The largest sensible one is a bundle of authorities.
+// maxBytes limits the size of a secret file. The largest reasonable file is a bundle of CA certificates.
 const maxBytes = 4 << 20
 
 // File provides the current content of a file. It rereads the file when its size, modification time
@@ -38,13 +38,14 @@ func (c *Content) Text() string { return Text(c.Data) }
 // Text is Content.Text for data that has already been read.
 func Text(data []byte) string { return strings.TrimSpace(strings.TrimPrefix(decode(data), "\ufeff")) }
 
-// decode reads UTF-16 that has a byte order mark as UTF-8. It leaves all else as it is, because a secret may be any bytes.
+// decode converts data to UTF-8 if it is UTF-16 with a byte order mark. It does not re-encode other data, because a
+// secret may be any bytes.
 func decode(data []byte) string {
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // neither decoder can fail
 	return string(text)
 }
 
-// New returns nil for an empty path.
+// New returns a File for a path, without reading it. It returns nil if the path is empty.
 func New(path string) *File {
 	if path == "" {
 		return nil
@@ -87,8 +88,8 @@ func (f *File) ReadOptional() (*Content, error) {
 	return content, err
 }
 
-// readFile takes the metadata for later comparisons from the open file, so that content and version
-// match.
+// readFile reads a file. It takes the metadata that detects later changes from the open file, not from the path, so
+// that metadata and content belong to the same file.
 func readFile(path string) (*Content, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -24,17 +24,17 @@ type TLSConfig struct {
 	// CAFile, CertFile and KeyFile must exist if they are set. Without KeyFile, CertFile also holds
 	// the key.
 	CAFile, CertFile, KeyFile string
-	// MustTrust requires CAFile to contain an authority. Otherwise an empty file, which some
-	// issuers produce, means the system's authorities.
-	MustTrust bool
-	// OptionalCAFile, OptionalCertFile and OptionalKeyFile need not exist. They are used if the
-	// files above are not set.
+	// RequireCA makes it an error if CAFile contains no certificate. Otherwise an empty file, which some certificate
+	// issuers produce, means that the system's authorities are trusted.
+	RequireCA bool
+	// OptionalCAFile, OptionalCertFile and OptionalKeyFile need not exist. They are used if CAFile, CertFile and
+	// KeyFile are not set.
 	OptionalCAFile, OptionalCertFile, OptionalKeyFile string
 	// CAPEM is used if no file provides authorities. Without either, the system's authorities are
 	// used.
 	CAPEM string
-	// MustIdentify requires a client certificate.
-	MustIdentify bool
+	// RequireClientCert makes it an error if there is no certificate to present.
+	RequireClientCert bool
 }
 
 // TLS builds connection settings from files that may be replaced. A change yields a new *TLSState,
@@ -63,7 +63,7 @@ type TLSState struct {
 	Authorities []byte
 }
 
-// NewTLS does no I/O.
+// NewTLS returns a TLS for the files that cfg names. It does not read them yet.
 func NewTLS(cfg TLSConfig, logger *slog.Logger) *TLS {
 	t := &TLS{
 		cfg: cfg, logger: logger,
@@ -157,14 +157,14 @@ func (t *TLS) build(files tlsFiles) (*TLSState, error) {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		ServerName: t.cfg.ServerName,
-		// The user asked for this, for this server.
+		// The user has explicitly turned verification off for this server.
 		InsecureSkipVerify: t.cfg.Insecure, //nolint:gosec // see above
 	}
 	authorities, from := PEM([]byte(t.cfg.CAPEM)), "the authority's certificate"
 	if files.ca != nil {
 		authorities, from = files.ca.PEM(), files.ca.path
 	}
-	if len(authorities) > 0 || t.cfg.MustTrust && files.ca != nil {
+	if len(authorities) > 0 || t.cfg.RequireCA && files.ca != nil {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(authorities) {
 			return nil, fmt.Errorf("%s holds no certificate", from)
@@ -179,7 +179,7 @@ func (t *TLS) build(files tlsFiles) (*TLSState, error) {
 		config.Certificates = []tls.Certificate{certificate}
 	case files.cert != nil || files.key != nil:
 		return nil, errors.New("the certificate or its key is missing")
-	case t.cfg.MustIdentify:
+	case t.cfg.RequireClientCert:
 		return nil, errors.New("no client certificate is known on this node")
 	}
 	return &TLSState{files: files, Config: config, Authorities: authorities}, nil

@@ -21,7 +21,7 @@ func TestTLSFollowsFiles(t *testing.T) {
 	caFile := ca.WriteCA(t, dir, "ca.pem")
 	first, second := ca.Client(t, "pm"), next.Client(t, "pm")
 	certFile, keyFile := testtls.WritePair(t, dir, "client", first)
-	files := NewTLS(TLSConfig{CAFile: caFile, MustTrust: true, CertFile: certFile, KeyFile: keyFile}, slog.New(slog.DiscardHandler))
+	files := NewTLS(TLSConfig{CAFile: caFile, RequireCA: true, CertFile: certFile, KeyFile: keyFile}, slog.New(slog.DiscardHandler))
 	newCert, newKey := testtls.WritePair(t, dir, "next", second)
 	for _, step := range []struct {
 		name        string

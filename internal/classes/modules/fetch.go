@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// lookupRest is how long a slot rests after a lookup that failed. With the number of slots, it
+	// failedLookupDelay is how long a failed lookup keeps its semaphore slot. Together with the number of slots, it
 	// limits how often requests for unknown ids reach the other nodes.
-	lookupRest = 100 * time.Millisecond
-	// briefWait is how long a request waits for a slot that anybody can occupy.
-	briefWait = 250 * time.Millisecond
+	failedLookupDelay = 100 * time.Millisecond
+	// sharedSlotTimeout is how long a request waits for a slot of a semaphore that any client's requests can fill.
+	sharedSlotTimeout = 250 * time.Millisecond
 )
 
 var errBusy = model.Errorf(model.CodeUnavailable, "this node is busy asking other nodes for modules; try again")
@@ -26,10 +26,10 @@ type notKeptError struct{ error }
 
 func (e notKeptError) Unwrap() error { return e.error }
 
-// Open returns a module and its size. If this node lacks it, Open fetches it from another node,
-// which needs no quorum. Errors: ErrMissing if no node has it, unavailable if a node was silent.
+// Open returns a module and its size. If this node lacks the module, Open fetches it from another node, which needs no
+// quorum. Errors: ErrMissing if no node has it, unavailable if a node that may have it did not answer.
 func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, error) {
-	file, size, err := s.OpenHere(id)
+	file, size, err := s.OpenLocal(id)
 	if err == nil {
 		return file, size, nil
 	}
@@ -38,7 +38,7 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 		return s.relay(ctx, id)
 	}
 	if err == nil {
-		file, size, err = s.OpenHere(id)
+		file, size, err = s.OpenLocal(id)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -46,11 +46,12 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 	return file, size, nil
 }
 
-// Missing returns an error for the first of some URLs that leads to this control plane, and to a module
-// that no node can supply. A data grid that starts with it would not answer.
-func (s *Store) Missing(ctx context.Context, urls []string) error {
+// CheckAvailable checks that each of the URLs that point to this control plane refers to a module that some node can
+// supply. It returns an error for the first that does not. A data grid that started with such a module would not
+// answer.
+func (s *Store) CheckAvailable(ctx context.Context, urls []string) error {
 	for _, url := range slices.Compact(slices.Sorted(slices.Values(urls))) {
-		id, own := IDAt(s.cfg.BaseURL, url)
+		id, own := IDUnderBaseURL(s.cfg.BaseURL, url)
 		if !own {
 			continue
 		}
@@ -67,16 +68,16 @@ func (s *Store) Missing(ctx context.Context, urls []string) error {
 	return nil
 }
 
-// fetch copies a module from another node. lack is the error of OpenHere. Callers that want the
-// same module share one transfer.
+// fetch copies a module from another node. lack is the error that OpenLocal returned for it. Concurrent callers that
+// want the same module share one transfer.
 func (s *Store) fetch(ctx context.Context, id string, lack error) error {
 	if peers, voter := s.deps.Peers(); len(peers) == 0 && voter {
 		return lack
 	}
 	_, err, _ := s.fetches.Do(id, func() (any, error) {
-		lookups, wait := s.otherLookups, briefWait
+		lookups, wait := s.otherLookups, sharedSlotTimeout
 		if s.named.has(id) {
-			lookups, wait = s.namedLookups, patience
+			lookups, wait = s.namedLookups, peerIdleTimeout
 		}
 		if !lookups.take(ctx, wait) {
 			return nil, errBusy
@@ -84,14 +85,14 @@ func (s *Store) fetch(ctx context.Context, id string, lack error) error {
 		err := s.ask(ctx, id, func(module io.ReadCloser, size int64) error {
 			defer module.Close()
 			source := &watchedReader{Reader: module}
-			_, err := s.putHere(id, size, source)
+			_, err := s.putLocal(id, size, source)
 			if err != nil && source.err == nil && !errors.As(err, new(*MismatchError)) {
 				return notKeptError{err}
 			}
 			return err
 		})
 		if err != nil {
-			time.AfterFunc(lookupRest, lookups.give)
+			time.AfterFunc(failedLookupDelay, lookups.give)
 			return nil, err
 		}
 		lookups.give()
@@ -103,7 +104,8 @@ func (s *Store) fetch(ctx context.Context, id string, lack error) error {
 	return err
 }
 
-// watchedReader tells the failure of a reader from that of the disk.
+// watchedReader records the error of its reader, so that a failure of the sending node can be told from a failure of
+// the local disk.
 type watchedReader struct {
 	io.Reader
 	err error
@@ -118,9 +120,10 @@ func (w *watchedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// relay passes on another node's copy, so that a full disk here keeps no unit from starting.
+// relay streams another node's copy of a module without storing it, so that a full disk on this node does not keep a
+// unit from starting.
 func (s *Store) relay(ctx context.Context, id string) (module io.ReadCloser, size int64, err error) {
-	if !s.relays.take(ctx, briefWait) {
+	if !s.relays.take(ctx, sharedSlotTimeout) {
 		return nil, 0, errBusy
 	}
 	err = s.ask(ctx, id, func(found io.ReadCloser, n int64) error {
@@ -145,8 +148,8 @@ func (c closing) Close() error {
 	return c.ReadCloser.Close()
 }
 
-// ask asks all other nodes for a module at once. It gives their copies to use, in the order of
-// their answers, until use succeeds or returns a notKeptError. use must close the copy.
+// ask requests a module from all other nodes in parallel. It calls the function use with each copy, in the order in
+// which the nodes answer, until a call succeeds or returns a notKeptError. use must close the copy.
 func (s *Store) ask(ctx context.Context, id string, use func(module io.ReadCloser, size int64) error) error {
 	type result struct {
 		peer   int
@@ -194,7 +197,7 @@ func (s *Store) ask(ctx context.Context, id string, use func(module io.ReadClose
 	if settled || len(silent) == 0 {
 		return outcome
 	}
-	// Anybody may read the message, so it names no node or address.
+	// Any client may see this message, so it must not name a node or an address.
 	return &model.Error{
 		Code: model.CodeUnavailable, Err: errors.New(list(silent)),
 		Message: "this node lacks the module, and a node that may have it did not answer; try again",

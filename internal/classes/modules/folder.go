@@ -18,20 +18,20 @@ const (
 	// subfolder and extension match the platform's legacy package manager.
 	subfolder = "wasm-modules"
 	extension = ".wasm"
-	// unfinished begins the name of a file that is still being written.
+	// unfinished is the name prefix of a file that is still being written.
 	unfinished = ".new-"
 )
 
 var (
 	// ErrMissing means that a folder has no intact copy of a module.
 	ErrMissing = errors.New("the module is missing")
-	// ErrDamaged is the ErrMissing of a file that no longer matches its hash.
+	// ErrDamaged means that a module's file no longer matches its hash. It wraps ErrMissing.
 	ErrDamaged = fmt.Errorf("%w: its file is damaged", ErrMissing)
 	// ErrTooLarge means that a module exceeds MaxSize.
 	ErrTooLarge = fmt.Errorf("a module may have at most %d bytes", MaxSize)
 )
 
-// MismatchError means that some content is not the module that it was said to be.
+// MismatchError means that the SHA-256 of some content differs from the module id that was given for it.
 type MismatchError struct{ Got, Want string }
 
 func (e *MismatchError) Error() string {
@@ -41,13 +41,14 @@ func (e *MismatchError) Error() string {
 // Folder is a directory of modules. It is safe for concurrent use, even by several processes.
 type Folder struct{ dir string }
 
-// At returns the modules in a directory, which is created when the first module is stored.
-func At(dir string) Folder { return Folder{dir} }
+// NewFolder returns the Folder for a directory. The directory is created when the first module is stored.
+func NewFolder(dir string) Folder { return Folder{dir} }
 
-// Below returns the modules in the subdirectory that nodes and the platform use.
-func Below(dir string) Folder { return At(filepath.Join(dir, subfolder)) }
+// FolderUnder returns the Folder for the subdirectory wasm-modules of dir, where nodes and the platform keep modules.
+func FolderUnder(dir string) Folder { return NewFolder(filepath.Join(dir, subfolder)) }
 
-// path does not use filepath.Join, which would remove a ".." after a symbolic link as text.
+// path returns the path of a module's file. It avoids filepath.Join, which resolves ".." lexically, and so gets it
+// wrong after a symbolic link.
 func (f Folder) path(id string) string { return f.dir + string(filepath.Separator) + id + extension }
 
 // Open verifies a module's hash, and returns the module and its size. The error wraps ErrMissing if
@@ -108,7 +109,7 @@ func (f Folder) Put(id string, module io.Reader) (size int64, err error) {
 	return size, dirsync.Sync(f.dir)
 }
 
-// copyChecked copies a module, and fails if it is not the one with the id.
+// copyChecked copies a module, and fails if it exceeds MaxSize or its hash differs from id.
 func copyChecked(to io.Writer, id string, module io.Reader) (int64, error) {
 	got, size, err := Hash(io.TeeReader(io.LimitReader(module, MaxSize+1), to))
 	switch {
@@ -122,8 +123,8 @@ func copyChecked(to io.Writer, id string, module io.Reader) (int64, error) {
 	return size, nil
 }
 
-// Keep is Put for a module that is in memory already. It returns the id.
-func (f Folder) Keep(module []byte) (id string, err error) {
+// PutBytes is Put for a module that is in memory already. It returns the id.
+func (f Folder) PutBytes(module []byte) (id string, err error) {
 	id = IDOf(module)
 	_, err = f.Put(id, bytes.NewReader(module))
 	return id, err
@@ -148,7 +149,7 @@ func (f Folder) Sizes() (map[string]int64, error) {
 	return sizes, nil
 }
 
-// touch makes a module count as new, if the folder has it.
+// touch sets the modification time of a module's file to now, so that Store.Prune treats the module as new.
 func (f Folder) touch(id string) {
 	_ = os.Chtimes(f.path(id), time.Time{}, time.Now()) // at worst it is pruned and uploaded again
 }

@@ -20,13 +20,13 @@ func (zeros) Read(p []byte) (int, error) {
 // TestFolder keeps modules by their hash, and does not give away one that is damaged.
 func TestFolder(t *testing.T) {
 	t.Parallel()
-	f := Below(t.TempDir() + "/new")
+	f := FolderUnder(t.TempDir() + "/new")
 	if sizes, err := f.Sizes(); err != nil || len(sizes) > 0 {
 		t.Errorf("before the first: %v, %v", sizes, err)
 	}
 	id := IDOf([]byte("module"))
 	for range 2 {
-		if got, err := f.Keep([]byte("module")); err != nil || got != id || !IsID(id) {
+		if got, err := f.PutBytes([]byte("module")); err != nil || got != id || !IsID(id) {
 			t.Fatalf("kept as %q, %v", got, err)
 		}
 	}
@@ -52,7 +52,7 @@ func TestFolder(t *testing.T) {
 	if _, _, err := f.Open(id); !errors.Is(err, ErrDamaged) || f.Has(id) {
 		t.Errorf("got %v, want %v", err, ErrDamaged)
 	}
-	if _, err := f.Keep([]byte("module")); err != nil || !f.Has(id) {
+	if _, err := f.PutBytes([]byte("module")); err != nil || !f.Has(id) {
 		t.Errorf("the damaged file was not replaced: %v", err)
 	}
 }
@@ -60,7 +60,7 @@ func TestFolder(t *testing.T) {
 // TestFailedPutLeavesNothing covers wrong content, a reader that fails, and one that never ends.
 func TestFailedPutLeavesNothing(t *testing.T) {
 	t.Parallel()
-	f, id := At(t.TempDir()), IDOf([]byte("module"))
+	f, id := NewFolder(t.TempDir()), IDOf([]byte("module"))
 	if _, err := f.Put(id, strings.NewReader("other")); !errors.As(err, new(*MismatchError)) {
 		t.Errorf("got %v, want a mismatch", err)
 	}

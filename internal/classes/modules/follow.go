@@ -11,26 +11,28 @@ import (
 )
 
 const (
-	// scanInterval is how often all documents are read. Between scans only changed packages and
-	// deployments are, so the cost of a write does not grow with the fleet. Scripts and revisions
-	// wait for the scan: a majority has their modules, or a package named them before.
+	// scanInterval is how often all documents are scanned for references to modules. Between scans, only changed
+	// packages and deployments are read, so the cost of a write does not grow with the fleet. Scripts and revisions can
+	// wait for the next scan: a majority of the nodes already has their modules, or a package referred to them before.
 	scanInterval = 10 * time.Minute
 	// checkInterval is how often the hash of a module that nobody reads is verified.
 	checkInterval = 24 * time.Hour
 	// retryMin and retryMax bound the pause before a missing module is asked for again.
 	retryMin, retryMax = time.Second, time.Minute
-	// rescanDelay is how soon a change leads to a scan while a module is missing. It may no longer be needed.
+	// rescanDelay is how soon a change triggers a full scan while a module is missing. The scan may show that the
+	// module is no longer needed.
 	rescanDelay = 10 * time.Second
 )
 
-// Run fetches the modules that stored documents name, until ctx is done. It needs no quorum.
+// Run fetches the modules that stored documents refer to, until ctx is done. It needs no quorum.
 func (s *Store) Run(ctx context.Context, store storage.Store) {
 	var fetching sync.WaitGroup
 	defer fetching.Wait()
 	fetching.Go(func() { s.runFetches(ctx) })
 	for {
 		s.cfg.Folder.tidy()
-		// A restore or a snapshot also ends the watch, and the next scan sees what it brought.
+		// Restoring a backup or installing a Raft snapshot also ends the watch. The next scan then finds the new
+		// documents.
 		err := s.follow(ctx, store)
 		s.deps.Logger.Debug("the documents are scanned for modules again", "cause", err)
 		if !wait.For(ctx, retryMin) {
@@ -43,13 +45,13 @@ func (s *Store) Run(ctx context.Context, store storage.Store) {
 func (s *Store) follow(ctx context.Context, store storage.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, scanInterval)
 	defer cancel()
-	// The watch comes first, so that no change falls between the two.
+	// Open the watch before the scan, so that no change is missed between them.
 	watcher, err := store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage, storage.KindDeployment}})
 	if err != nil {
 		return err
 	}
 	defer watcher.Close()
-	names, err := storage.Query(ctx, store, storage.ReadOptions{Consistency: storage.Stale}, Read)
+	names, err := storage.Query(ctx, store, storage.ReadOptions{Consistency: storage.Stale}, ReadReferences)
 	if err != nil {
 		return err
 	}
@@ -63,19 +65,18 @@ func (s *Store) follow(ctx context.Context, store storage.Store) error {
 		}
 		for _, event := range events {
 			for _, url := range URLsIn(event.Document) {
-				s.named.add(IDAt(s.cfg.BaseURL, url))
+				s.named.add(IDUnderBaseURL(s.cfg.BaseURL, url))
 			}
 		}
-		if rescan == nil && len(s.Lacking()) > 0 {
+		if rescan == nil && len(s.MissingIDs()) > 0 {
 			rescan = time.AfterFunc(rescanDelay, cancel)
 			defer rescan.Stop()
 		}
 	}
 }
 
-// Lacking returns the sorted ids of the needed modules that this node lacks; see Names.Needed. It does
-// no I/O.
-func (s *Store) Lacking() (ids []string) {
+// MissingIDs returns the sorted ids of the needed modules that this node lacks; see References.Needed. It does no I/O.
+func (s *Store) MissingIDs() (ids []string) {
 	n := &s.named
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -88,7 +89,7 @@ func (s *Store) Lacking() (ids []string) {
 	return ids
 }
 
-// runFetches checks each named module when it is due, and fetches it if it is missing or damaged.
+// runFetches verifies each referenced module when its check is due, and fetches it if it is missing or damaged.
 func (s *Store) runFetches(ctx context.Context) {
 	pauses := map[string]time.Duration{} // of the modules that could not be fetched
 	timer := time.NewTimer(0)
@@ -103,7 +104,7 @@ func (s *Store) runFetches(ctx context.Context) {
 			}
 			continue
 		}
-		file, _, err := s.OpenHere(id)
+		file, _, err := s.OpenLocal(id)
 		if err == nil {
 			err = file.Close()
 		} else {
@@ -123,20 +124,21 @@ func (s *Store) runFetches(ctx context.Context) {
 	}
 }
 
-// namedSet holds the modules that stored documents name.
-type namedSet struct {
-	// changed signals that a module became due.
+// referencedSet holds the modules that stored documents refer to, and schedules the checks of their local copies.
+type referencedSet struct {
+	// changed signals that the check of some module has become due.
 	changed chan struct{}
 
 	mu sync.Mutex // guards the maps
 	// due is when each module is checked next; the zero time means now.
 	due map[string]time.Time
-	// needed holds those of Names.Needed, and absent those that this node was found to lack.
+	// needed holds the ids that References.Needed returned, and absent holds the ids of the modules that this node was
+	// found to lack.
 	needed, absent map[string]bool
 }
 
 // found notes whether this node has an intact copy of a module.
-func (n *namedSet) found(id string, here bool) {
+func (n *referencedSet) found(id string, here bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, named := n.due[id]; named && !here {
@@ -146,15 +148,16 @@ func (n *namedSet) found(id string, here bool) {
 	}
 }
 
-func (n *namedSet) has(id string) bool {
+func (n *referencedSet) has(id string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	_, named := n.due[id]
 	return named
 }
 
-// replace sets all named modules. Those that are new or not present become due.
-func (n *namedSet) replace(ids, needed []string, present map[string]int64) {
+// replace sets the whole list of referenced modules. Modules that are new in the list, or whose file is not present,
+// become due for a check.
+func (n *referencedSet) replace(ids, needed []string, present map[string]int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	due, absent := make(map[string]time.Time, len(ids)), map[string]bool{}
@@ -174,8 +177,9 @@ func (n *namedSet) replace(ids, needed []string, present map[string]int64) {
 	n.signal()
 }
 
-// add notes a module. A new one becomes due, and so does one that was not needed before.
-func (n *namedSet) add(id string, needed bool) {
+// add records a reference to a module. The module becomes due for a check if it is new, or if it is needed now and was
+// not before.
+func (n *referencedSet) add(id string, needed bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, named := n.due[id]; !named || needed && !n.needed[id] {
@@ -184,9 +188,9 @@ func (n *namedSet) add(id string, needed bool) {
 	}
 }
 
-// check makes a module due, if it is named and no check is near. Two nodes with damaged
-// copies would otherwise keep waking each other.
-func (n *namedSet) check(id string) {
+// check makes a referenced module due for a check now, unless one is already scheduled within retryMax. Without that
+// exception, two nodes with damaged copies would keep triggering each other's checks.
+func (n *referencedSet) check(id string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if time.Until(n.due[id]) > retryMax {
@@ -195,8 +199,8 @@ func (n *namedSet) check(id string) {
 	}
 }
 
-// schedule sets the next check of a module, if it is still named.
-func (n *namedSet) schedule(id string, after time.Duration) {
+// schedule sets the time of a module's next check, if a document still refers to the module.
+func (n *referencedSet) schedule(id string, after time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, named := n.due[id]; named {
@@ -204,8 +208,8 @@ func (n *namedSet) schedule(id string, after time.Duration) {
 	}
 }
 
-// next returns the module that is due first. If there is none, the time is far away.
-func (n *namedSet) next() (id string, due time.Time) {
+// next returns the module whose check is due first. If there is none, id is "" and due is checkInterval from now.
+func (n *referencedSet) next() (id string, due time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	due = time.Now().Add(checkInterval)
@@ -217,6 +221,6 @@ func (n *namedSet) next() (id string, due time.Time) {
 	return id, due
 }
 
-func (n *namedSet) signal() {
+func (n *referencedSet) signal() {
 	wait.Wake(n.changed)
 }

@@ -29,9 +29,9 @@ func IsID(text string) bool {
 	return len(text) == 2*sha256.Size && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// IDIn returns the id that an http or https URL ends in. The rest of the URL does not matter,
+// IDFromURL returns the id that an http or https URL ends in. The rest of the URL does not matter,
 // because the base URL may have changed since a document was stored.
-func IDIn(moduleURL string) (id string, ok bool) {
+func IDFromURL(moduleURL string) (id string, ok bool) {
 	u, err := url.Parse(moduleURL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return "", false

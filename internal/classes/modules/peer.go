@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Each call to another node has a connection of its own. A message is one line of JSON, and a
-// module follows its message as it is:
+// The operations of the protocol between nodes. Each call has a connection of its own. A message is one line of JSON,
+// and a module's raw bytes follow its message:
 //
 //	has  -> answer
 //	get  -> answer with the size, module
@@ -25,10 +25,10 @@ const (
 	opGet = "get"
 	opPut = "put"
 
-	// patience is how long another node may be silent.
-	patience = 30 * time.Second
-	// syncPatience replaces patience while another node syncs a module.
-	syncPatience = 2 * time.Minute
+	// peerIdleTimeout is how long another node may be silent during a call.
+	peerIdleTimeout = 30 * time.Second
+	// peerSyncTimeout replaces peerIdleTimeout while another node syncs a module to its disk.
+	peerSyncTimeout = 2 * time.Minute
 )
 
 // message is a request or an answer.
@@ -36,7 +36,7 @@ type message struct {
 	Op   string `json:"op,omitempty"`
 	ID   string `json:"id,omitempty"`
 	Size int64  `json:"size,omitempty"`
-	// Send asks for the module of a put.
+	// Send, in the answer to a put, asks the caller to send the module's bytes.
 	Send bool `json:"send,omitempty"`
 	// Code and Error describe a failure.
 	Code  model.Code `json:"code,omitempty"`
@@ -106,7 +106,7 @@ func (p Peer) open(ctx context.Context, id string) (io.ReadCloser, int64, error)
 	}{io.LimitReader(l, answer.Size), l}, answer.Size, nil
 }
 
-// put returns nil once the node has synced a module.
+// put sends a module to the node. It returns nil once the node has synced the module to its disk.
 func (p Peer) put(ctx context.Context, id string, size int64, module io.Reader) error {
 	l, answer, err := p.call(ctx, message{Op: opPut, ID: id, Size: size})
 	if err != nil {
@@ -114,14 +114,14 @@ func (p Peer) put(ctx context.Context, id string, size int64, module io.Reader) 
 	}
 	if answer.Send {
 		if _, err = io.Copy(l, module); err == nil {
-			l.patience = syncPatience
+			l.idleTimeout = peerSyncTimeout
 			_, err = l.receive()
 		}
 	}
 	return errors.Join(err, l.Close())
 }
 
-// Serve answers one call of another node, which the caller has authenticated. It closes conn.
+// Serve answers one call from another node, and closes conn. The connection must already be authenticated.
 func (s *Store) Serve(ctx context.Context, conn net.Conn) {
 	l := newLink(ctx, conn)
 	request, err := l.receive()
@@ -138,9 +138,9 @@ func (s *Store) answer(l *link, request message) error {
 		return l.fail(model.Errorf(model.CodeInvalid, "the call is not understood"))
 	}
 	if request.Op != opGet {
-		s.cfg.Folder.touch(request.ID) // see keepHere
+		s.cfg.Folder.touch(request.ID) // see touchLocal
 	}
-	file, size, err := s.OpenHere(request.ID)
+	file, size, err := s.OpenLocal(request.ID)
 	if err == nil {
 		defer func() { _ = file.Close() }() // only read
 		if err = l.send(message{Size: size}); err == nil && request.Op == opGet {
@@ -154,14 +154,14 @@ func (s *Store) answer(l *link, request message) error {
 		}
 		return l.fail(err)
 	}
-	// The module is asked for at the first read, when there is room for it.
-	if _, err := s.room.put(request.ID, request.Size, io.MultiReader(invitation{l}, io.LimitReader(l, request.Size))); err != nil {
+	// The first read asks the other node to send the module. It happens only after disk space has been reserved.
+	if _, err := s.quota.put(request.ID, request.Size, io.MultiReader(invitation{l}, io.LimitReader(l, request.Size))); err != nil {
 		return l.fail(err)
 	}
 	return l.send(message{})
 }
 
-// invitation is an empty reader that asks the other node for the module.
+// invitation is an empty reader. Reading it asks the other node to send the module.
 type invitation struct{ l *link }
 
 // Read implements io.Reader.
@@ -172,27 +172,27 @@ func (i invitation) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// link is a connection on which only silence times out, however long a transfer takes.
+// link is a connection to another node, with an idle timeout but no limit on the total duration of a transfer.
 type link struct {
-	conn     net.Conn
-	in       *bufio.Reader
-	patience time.Duration
-	release  func() bool
+	conn        net.Conn
+	in          *bufio.Reader
+	idleTimeout time.Duration
+	release     func() bool
 }
 
 func newLink(ctx context.Context, conn net.Conn) *link {
-	return &link{conn: conn, in: bufio.NewReader(conn), patience: patience, release: context.AfterFunc(ctx, func() { conn.Close() })}
+	return &link{conn: conn, in: bufio.NewReader(conn), idleTimeout: peerIdleTimeout, release: context.AfterFunc(ctx, func() { conn.Close() })}
 }
 
 // Read implements io.Reader.
 func (l *link) Read(p []byte) (int, error) {
-	l.conn.SetReadDeadline(time.Now().Add(l.patience))
+	l.conn.SetReadDeadline(time.Now().Add(l.idleTimeout))
 	return l.in.Read(p)
 }
 
 // Write implements io.Writer.
 func (l *link) Write(p []byte) (int, error) {
-	l.conn.SetWriteDeadline(time.Now().Add(l.patience))
+	l.conn.SetWriteDeadline(time.Now().Add(l.idleTimeout))
 	return l.conn.Write(p)
 }
 
@@ -218,9 +218,9 @@ func (l *link) fail(err error) error {
 	return l.send(message{Code: model.CodeInternal, Error: err.Error()})
 }
 
-// receive reads a message, and returns the failure that it describes as an error.
+// receive reads a message. If the message reports a failure, receive returns that as an error.
 func (l *link) receive() (m message, err error) {
-	l.conn.SetReadDeadline(time.Now().Add(l.patience))
+	l.conn.SetReadDeadline(time.Now().Add(l.idleTimeout))
 	line, err := l.in.ReadSlice('\n')
 	if err == nil {
 		err = json.Unmarshal(line, &m)

@@ -11,13 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PruneAge is how long a module that nothing names is spared, counted from when a client last uploaded it
-// or asked for its status. The document that names it comes later than the upload.
+// PruneAge is how long a module that no document refers to is kept, counted from when a client last uploaded it or
+// asked for its status. A client uploads a module before it stores the document that refers to it.
 const PruneAge = 24 * time.Hour
 
-// Prune removes this node's modules that nothing names and that are older than PruneAge. names must come
-// from a linearizable read.
-func (s *Store) Prune(names Names, dryRun bool) (model.PrunedModules, error) {
+// Prune removes this node's modules that no document refers to and that are older than PruneAge. names must come from a
+// linearizable read.
+func (s *Store) Prune(names References, dryRun bool) (model.PrunedModules, error) {
 	pruned := model.PrunedModules{Modules: []string{}}
 	sizes, err := s.cfg.Folder.Sizes()
 	for _, id := range slices.Sorted(maps.Keys(sizes)) {
@@ -40,8 +40,8 @@ func (s *Store) Prune(names Names, dryRun bool) (model.PrunedModules, error) {
 	return pruned, err
 }
 
-// Used returns how many bytes of Config.MaxBytes this node's modules take.
-func (s *Store) Used() (used int64) {
+// UsedBytes returns how many bytes of Config.MaxBytes this node's modules take.
+func (s *Store) UsedBytes() (used int64) {
 	sizes, _ := s.cfg.Folder.Sizes() // an upload says why the folder can't be read
 	for _, size := range sizes {
 		used += size

@@ -19,23 +19,24 @@ import (
 
 // Config says where a node stores modules.
 type Config struct {
-	// Folder receives new modules. Earlier folders are only read.
-	Folder  Folder
-	Earlier []Folder
-	// MaxBytes limits the modules in Folder.
+	// Folder receives new modules. ReadOnlyFolders are other places where modules may have been stored before; they are
+	// only read.
+	Folder          Folder
+	ReadOnlyFolders []Folder
+	// MaxBytes limits the total size of the modules in Folder.
 	MaxBytes int64
 	// BaseURL is where data grids download the modules of this control plane.
 	BaseURL string
 }
 
-// Deps is what a Store needs from its node. The zero value suits a node that is alone.
+// Deps is what a Store needs from its node. The zero value is right for a single node without peers.
 type Deps struct {
 	// Peers returns the other nodes, and whether this node counts towards a majority. It must not
 	// block.
 	Peers func() (others []Peer, voter bool)
-	// Spare returns how many bytes of a directory's disk the node can do without.
-	Spare  func(dir string) (int64, error)
-	Logger *slog.Logger
+	// SpareBytes returns how much of the free space on a directory's disk the node does not need for itself.
+	SpareBytes func(dir string) (int64, error)
+	Logger     *slog.Logger
 }
 
 // Store holds the modules of a node, and exchanges them with the other nodes. It is safe for
@@ -43,11 +44,11 @@ type Deps struct {
 type Store struct {
 	cfg     Config
 	deps    Deps
-	room    room
-	named   namedSet
+	quota   diskQuota
+	named   referencedSet
 	fetches singleflight.Group
-	// These limit the calls to other nodes, which share their port with Raft. Anybody may ask for
-	// any id, so ids that no document names have slots of their own.
+	// These semaphores limit concurrent calls to other nodes, because the calls use the same port as Raft. Any client
+	// may ask for any id, so lookups of ids that no document refers to have a separate semaphore, otherLookups.
 	copies, namedLookups, otherLookups, relays slots
 }
 
@@ -58,14 +59,14 @@ func New(cfg Config, deps Deps) *Store {
 	}
 	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	return &Store{
-		cfg: cfg, deps: deps, room: room{folder: cfg.Folder, limit: cfg.MaxBytes, spare: deps.Spare},
-		named:  namedSet{due: map[string]time.Time{}, needed: map[string]bool{}, absent: map[string]bool{}, changed: make(chan struct{}, 1)},
+		cfg: cfg, deps: deps, quota: diskQuota{folder: cfg.Folder, limit: cfg.MaxBytes, spare: deps.SpareBytes},
+		named:  referencedSet{due: map[string]time.Time{}, needed: map[string]bool{}, absent: map[string]bool{}, changed: make(chan struct{}, 1)},
 		copies: make(slots, 8), namedLookups: make(slots, 4), otherLookups: make(slots, 4), relays: make(slots, 16),
 	}
 }
 
-// Alone reports whether there are no other nodes.
-func (s *Store) Alone() bool {
+// HasNoPeers reports whether there are no other nodes.
+func (s *Store) HasNoPeers() bool {
 	peers, _ := s.deps.Peers()
 	return len(peers) == 0
 }
@@ -73,8 +74,8 @@ func (s *Store) Alone() bool {
 // Sizes returns the sizes of this node's modules, by id.
 func (s *Store) Sizes() (map[string]int64, error) {
 	sizes := map[string]int64{}
-	for _, folder := range s.cfg.Earlier {
-		earlier, _ := folder.Sizes() // see OpenHere
+	for _, folder := range s.cfg.ReadOnlyFolders {
+		earlier, _ := folder.Sizes() // see OpenLocal
 		maps.Copy(sizes, earlier)
 	}
 	own, err := s.cfg.Folder.Sizes()
@@ -82,14 +83,14 @@ func (s *Store) Sizes() (map[string]int64, error) {
 	return sizes, err
 }
 
-// OpenHere is Folder.Open for this node's copy of a module.
-func (s *Store) OpenHere(id string) (*os.File, int64, error) {
+// OpenLocal is Folder.Open for this node's copy of a module.
+func (s *Store) OpenLocal(id string) (*os.File, int64, error) {
 	file, size, err := s.cfg.Folder.Open(id)
 	if err == nil {
 		return file, size, nil
 	}
-	for _, folder := range s.cfg.Earlier {
-		// An earlier folder may belong to another user, so its errors mean nothing.
+	for _, folder := range s.cfg.ReadOnlyFolders {
+		// Ignore errors: a read-only folder may belong to another user, and be unreadable.
 		if file, size, err := folder.Open(id); err == nil {
 			return file, size, nil
 		}
@@ -97,29 +98,30 @@ func (s *Store) OpenHere(id string) (*os.File, int64, error) {
 	return nil, 0, err
 }
 
-func (s *Store) hasHere(id string) bool {
-	file, _, err := s.OpenHere(id)
+func (s *Store) hasLocal(id string) bool {
+	file, _, err := s.OpenLocal(id)
 	return err == nil && file.Close() == nil
 }
 
-// keepHere is hasHere for a client that is about to name the module. Prune then spares it for another day.
-func (s *Store) keepHere(id string) bool {
+// touchLocal is like hasLocal, but also resets the module's age, so that Prune keeps it for another PruneAge. Use it
+// when a client is about to refer to the module.
+func (s *Store) touchLocal(id string) bool {
 	s.cfg.Folder.touch(id)
-	return s.hasHere(id)
+	return s.hasLocal(id)
 }
 
 // Put stores a module of the given size, or of unknown size if that is negative. It returns the
 // size once a majority of the voters has synced the module.
 // Errors: those of Folder.Put, disk_full, unavailable.
 func (s *Store) Put(ctx context.Context, id string, size int64, module io.Reader) (int64, error) {
-	size, err := s.putHere(id, size, module)
+	size, err := s.putLocal(id, size, module)
 	if err != nil {
 		return 0, err
 	}
 	s.named.found(id, true)
 	peers, voter := s.deps.Peers()
 	lacking, failures := s.majority(ctx, peers, voter, true, func(ctx context.Context, p Peer) error {
-		file, size, err := s.OpenHere(id)
+		file, size, err := s.OpenLocal(id)
 		if err != nil {
 			return err
 		}
@@ -136,31 +138,32 @@ func (s *Store) Put(ctx context.Context, id string, size int64, module io.Reader
 	return 0, model.Errorf(code, "no majority of the nodes has stored the module: %s", list(failures))
 }
 
-// putHere stores a module on this node. An intact copy stays, and needs no more room.
-func (s *Store) putHere(id string, size int64, module io.Reader) (int64, error) {
+// putLocal stores a module on this node. If an intact copy exists, it is kept, and the new content is only verified,
+// which needs no disk space.
+func (s *Store) putLocal(id string, size int64, module io.Reader) (int64, error) {
 	if size > MaxSize {
 		return 0, ErrTooLarge
 	}
-	if s.keepHere(id) {
+	if s.touchLocal(id) {
 		return copyChecked(io.Discard, id, module)
 	}
-	return s.room.put(id, size, module)
+	return s.quota.put(id, size, module)
 }
 
-// Stored reports whether a majority of the voters has a module. A silent node counts as lacking it.
-func (s *Store) Stored(ctx context.Context, id string) bool {
+// MajorityHas reports whether a majority of the voters has a module. A node that does not answer counts as lacking it.
+func (s *Store) MajorityHas(ctx context.Context, id string) bool {
 	peers, voter := s.deps.Peers()
-	lacking, _ := s.majority(ctx, peers, voter, s.keepHere(id), func(ctx context.Context, p Peer) error { return p.has(ctx, id) })
+	lacking, _ := s.majority(ctx, peers, voter, s.touchLocal(id), func(ctx context.Context, p Peer) error { return p.has(ctx, id) })
 	return !lacking
 }
 
-// errNoVoter is why a node that has not joined a cluster yet finds no majority, and cannot say
-// that a module does not exist.
+// errNoVoter is the error on a node that has not joined the control plane yet. Such a node cannot reach a majority, and
+// cannot conclude that a module does not exist.
 var errNoVoter = errors.New("this node knows no voter yet")
 
-// majority calls all other voters at once, until a majority has a module or no longer can. voter
-// and here say whether this node votes and has the module. Slower voters are not waited for: they
-// fetch the module when a document names it.
+// majority calls all other voters in parallel, until a majority of the voters has the module or can no longer be
+// reached. voter says whether this node is a voter, and here whether it has the module. majority does not wait for
+// slower voters: they fetch the module once a document refers to it.
 func (s *Store) majority(ctx context.Context, peers []Peer, voter, here bool, call func(context.Context, Peer) error) (lacking bool, failures []error) {
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Voter })
 	voters, holders := len(peers), 0
@@ -175,7 +178,7 @@ func (s *Store) majority(ctx context.Context, peers []Peer, voter, here bool, ca
 		return true, []error{errNoVoter}
 	case holders > voters/2:
 		return false, nil
-	case !s.copies.take(ctx, syncPatience): // a copy may hold its slot that long
+	case !s.copies.take(ctx, peerSyncTimeout): // a copy may hold its slot that long
 		return true, []error{errors.New("this node is busy copying other modules")}
 	}
 	defer s.copies.give()
@@ -208,10 +211,10 @@ func list(errs []error) string {
 	return strings.Join(texts, "; ")
 }
 
-// slots limits how many callers do something at once.
+// slots is a counting semaphore.
 type slots chan struct{}
 
-// take waits a while for a slot, and reports whether it got one.
+// take waits for a slot until the timeout passes or ctx is done, and reports whether it got one.
 func (s slots) take(ctx context.Context, patience time.Duration) bool {
 	timer := time.NewTimer(patience)
 	defer timer.Stop()

@@ -54,7 +54,7 @@ func nodes(t *testing.T, count int) []*node {
 	t.Helper()
 	var serving sync.WaitGroup
 	t.Cleanup(func() {
-		<-time.After(lookupRest)
+		<-time.After(failedLookupDelay)
 		serving.Wait()
 	})
 	all := make([]*node, count)
@@ -62,7 +62,7 @@ func nodes(t *testing.T, count int) []*node {
 		n := all[i]
 		p := Peer{Name: "n" + strconv.Itoa(i), Voter: !n.learner}
 		if n.overEtcd {
-			p.Download = func(_ context.Context, id string) (io.ReadCloser, int64, error) { return n.OpenHere(id) }
+			p.Download = func(_ context.Context, id string) (io.ReadCloser, int64, error) { return n.OpenLocal(id) }
 			return p
 		}
 		p.Dial = func(context.Context) (net.Conn, error) {
@@ -78,7 +78,7 @@ func nodes(t *testing.T, count int) []*node {
 		return p
 	}
 	for i := range all {
-		all[i] = &node{Store: New(Config{Folder: At(t.TempDir()), MaxBytes: 1000}, Deps{Peers: func() (others []Peer, voter bool) {
+		all[i] = &node{Store: New(Config{Folder: NewFolder(t.TempDir()), MaxBytes: 1000}, Deps{Peers: func() (others []Peer, voter bool) {
 			for j := range all {
 				if j != i {
 					others = append(others, peer(j))
@@ -98,7 +98,7 @@ func (n *node) put(module string) error {
 // keep stores a module on this node only.
 func (n *node) keep(t *testing.T, module string) {
 	t.Helper()
-	if _, err := n.cfg.Folder.Keep([]byte(module)); err != nil {
+	if _, err := n.cfg.Folder.PutBytes([]byte(module)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -138,17 +138,17 @@ func TestPutNeedsAMajority(t *testing.T) {
 		n[2].frozen.Store(true)
 		begun := time.Now()
 		wantCode(t, "with two voters", n[0].put("a"), "")
-		if !n[1].hasHere(idOf("a")) || !n[3].Stored(t.Context(), idOf("a")) || time.Since(begun) > 0 {
-			t.Errorf("after %v, the second voter has it: %t", time.Since(begun), n[1].hasHere(idOf("a")))
+		if !n[1].hasLocal(idOf("a")) || !n[3].MajorityHas(t.Context(), idOf("a")) || time.Since(begun) > 0 {
+			t.Errorf("after %v, the second voter has it: %t", time.Since(begun), n[1].hasLocal(idOf("a")))
 		}
 		n[1].down.Store(true)
 		n[3].keep(t, "b")
 		wantCode(t, "with one voter", n[0].put("b"), model.CodeUnavailable)
-		if n[0].Stored(t.Context(), idOf("b")) || n[3].Stored(t.Context(), idOf("b")) {
+		if n[0].MajorityHas(t.Context(), idOf("b")) || n[3].MajorityHas(t.Context(), idOf("b")) {
 			t.Error("the module of one voter counts as stored")
 		}
 		n[1].down.Store(false)
-		n[1].room.limit = 1
+		n[1].quota.limit = 1
 		wantCode(t, "without room on the other voter", n[0].put("b"), model.CodeDiskFull)
 	})
 }
@@ -184,7 +184,7 @@ func TestOpenAsksAllNodesAtOnce(t *testing.T) {
 		n[2].keep(t, "a")
 		n[3].keep(t, "old")
 		begun := time.Now()
-		if err := errors.Join(n[0].get("a"), n[0].get("old")); err != nil || time.Since(begun) > 0 || !n[0].hasHere(idOf("a")) {
+		if err := errors.Join(n[0].get("a"), n[0].get("old")); err != nil || time.Since(begun) > 0 || !n[0].hasLocal(idOf("a")) {
 			t.Errorf("after %v: %v", time.Since(begun), err)
 		}
 		wantCode(t, "with a silent node", n[0].get("b"), model.CodeUnavailable)
@@ -206,11 +206,11 @@ func TestNodeWithoutRoomRelays(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodes(t, 3)
-		n[0].room.limit = 1
+		n[0].quota.limit = 1
 		n[2].keep(t, "module")
 		for range cap(n[0].relays) + 1 {
-			if err := n[0].get("module"); err != nil || n[0].hasHere(idOf("module")) {
-				t.Fatalf("got %v; the node has it: %t", err, n[0].hasHere(idOf("module")))
+			if err := n[0].get("module"); err != nil || n[0].hasLocal(idOf("module")) {
+				t.Fatalf("got %v; the node has it: %t", err, n[0].hasLocal(idOf("module")))
 			}
 		}
 	})
@@ -236,7 +236,7 @@ func TestUnknownIDsDoNotSwampPeers(t *testing.T) {
 				}
 			})
 		}
-		<-time.After(time.Second + lookupRest/2)
+		<-time.After(time.Second + failedLookupDelay/2)
 		begun := time.Now()
 		if err := n[0].get("named"); err != nil || time.Since(begun) > 0 {
 			t.Errorf("after %v: %v", time.Since(begun), err)
@@ -272,7 +272,7 @@ func TestRunFetchesWhatDocumentsName(t *testing.T) {
 		arrives := func(module string, within time.Duration) {
 			t.Helper()
 			<-time.After(within)
-			if synctest.Wait(); !n[0].hasHere(idOf(module)) {
+			if synctest.Wait(); !n[0].hasLocal(idOf(module)) {
 				t.Errorf("%s is missing after %v", module, within)
 			}
 		}
@@ -301,7 +301,7 @@ func TestRunFetchesWhatDocumentsName(t *testing.T) {
 		damage("before")
 		wantCode(t, "a download of a damaged module", n[0].get("before"), "")
 		damage("after")
-		if n[1].Stored(t.Context(), idOf("after")) {
+		if n[1].MajorityHas(t.Context(), idOf("after")) {
 			t.Error("a damaged copy counts")
 		}
 		arrives("after", 0)
@@ -311,7 +311,7 @@ func TestRunFetchesWhatDocumentsName(t *testing.T) {
 		arrives("after", scanInterval+retryMin)
 		damage("late")
 		arrives("late", checkInterval)
-		if n[0].hasHere(idOf("unnamed")) {
+		if n[0].hasLocal(idOf("unnamed")) {
 			t.Error("the node fetched a module that nothing names")
 		}
 	})
@@ -323,13 +323,13 @@ func TestRunFetchesWhatDocumentsName(t *testing.T) {
 // Expected: The second is refused, whether or not its size is known, and fits once the first failed.
 func TestUploadsShareTheRoom(t *testing.T) {
 	t.Parallel()
-	for setting, limit := range map[string]func(*room){
-		"scripts.artifact_max_bytes": func(r *room) { r.limit = 10 },
-		"disk.alarm_bytes":           func(r *room) { r.spare = func(string) (int64, error) { return 10, nil } },
+	for setting, limit := range map[string]func(*diskQuota){
+		"scripts.artifact_max_bytes": func(r *diskQuota) { r.limit = 10 },
+		"disk.alarm_bytes":           func(r *diskQuota) { r.spare = func(string) (int64, error) { return 10, nil } },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := nodes(t, 1)[0]
-			limit(&n.room)
+			limit(&n.quota)
 			slow, sender := io.Pipe()
 			failed := make(chan error)
 			go func() {
@@ -349,7 +349,7 @@ func TestUploadsShareTheRoom(t *testing.T) {
 			}
 			_, err := n.Put(t.Context(), idOf("second"), -1, strings.NewReader("second"))
 			wantCode(t, "after the first", err, "")
-			n.room.limit = 0
+			n.quota.limit = 0
 			wantCode(t, "a module that is stored already", n.put("second"), "")
 		})
 	}
@@ -358,7 +358,7 @@ func TestUploadsShareTheRoom(t *testing.T) {
 // TestTidySparesRecentFiles: another process may share the folder.
 func TestTidySparesRecentFiles(t *testing.T) {
 	t.Parallel()
-	f, long := At(t.TempDir()), time.Now().Add(-2*time.Hour)
+	f, long := NewFolder(t.TempDir()), time.Now().Add(-2*time.Hour)
 	files := map[string]time.Time{unfinished + "old": long, unfinished + "new": time.Now(), idOf("") + extension: long}
 	for name, at := range files {
 		if err := errors.Join(os.WriteFile(f.dir+"/"+name, nil, 0o600), os.Chtimes(f.dir+"/"+name, at, at)); err != nil {

@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// maxAnswer limits the compiler's other responses.
+	// maxAnswer limits the size of the compiler's response to a test run, in bytes.
 	maxAnswer = 4 << 20
 	// repeatAfter is the delay before the first retry. Each later delay grows by the same amount.
 	repeatAfter = 500 * time.Millisecond
 )
 
-// SourceError describes what is wrong with a source.
+// SourceError lists the errors that the compiler found in a script's source code.
 type SourceError struct{ Errors []string }
 
 // Error implements error.
@@ -83,7 +83,7 @@ func (c *Compiler) compile(ctx context.Context, request []byte) ([]byte, error) 
 	return nil, fmt.Errorf("%w: it returned status %d and no module", ErrUnavailable, status)
 }
 
-// Test runs a method of a source. The request and the response are JSON, in the compiler's format.
+// Test has the compiler run one method of a script. The request and the response are JSON, in the compiler's format.
 func (c *Compiler) Test(ctx context.Context, request []byte) ([]byte, error) {
 	status, _, body, err := c.post(ctx, "/test", request, maxAnswer)
 	if err == nil && status != http.StatusOK && status != http.StatusBadRequest {

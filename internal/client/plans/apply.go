@@ -14,73 +14,77 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ApplyOptions are the options of Apply. They mean the same as those of a single write.
+// ApplyOptions are the options of Apply. Each has the same meaning as for the write of a single document.
 type ApplyOptions struct {
 	DryRun, Force, TakeOver bool
 	Project                 string
 	Allowed                 model.Allowed
 }
 
-// Applied is the answer to a batch.
-type Applied struct {
-	Things []Thing `json:"things"`
-	// Problems are warnings. Kept has a sentence for each pause, cordon or drain that stays.
-	Problems []model.Problem `json:"problems"`
-	Kept     []string        `json:"kept"`
-	// Usage goes into manifest.Earlier.
+// ApplyResult is the server's response to a batch of documents and deletions.
+type ApplyResult struct {
+	Items []ItemResult `json:"things"`
+	// Problems are warnings. KeptHolds has a message for each pause, cordon or drain that stays in effect after the
+	// batch.
+	Problems  []model.Problem `json:"problems"`
+	KeptHolds []string        `json:"kept"`
+	// Usage is the resource usage of each project. Pass it on to the next batch, in manifest.PriorBatches.
 	Usage map[string]model.ProjectUsage `json:"usage"`
 	// Index is the log index of the last write, or of the state that was read.
 	Index uint64 `json:"-"`
 }
 
-// Thing is the outcome for one document or deletion.
-type Thing struct {
+// ItemResult is the outcome for one document or deletion of a batch.
+type ItemResult struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Outcome is created, updated or unchanged, or that of a manifest.Deletion.
+	// Outcome is created, updated or unchanged for a document. For a deletion it is manifest.DeletionDone, manifest.DeletionNotFound
+	// or manifest.DeletionSkippedOtherPackage.
 	Outcome string `json:"outcome"`
-	// Generation is that after the write.
+	// Generation is the document's generation after the write.
 	Generation uint64               `json:"generation"`
 	Diff       string               `json:"diff"`
 	Effects    model.ClusterEffects `json:"effects"`
-	// Plan is that of a deployment, as far as the batch has asked for it.
+	// Plan is a deployment's plan, in as much detail as the batch asked for.
 	Plan *model.Plan `json:"plan"`
-	// Others are the deployments of a package that the batch lacks. Omitted counts those that have no plan.
-	Others  []Follower `json:"others"`
-	Omitted int        `json:"omitted"`
-	// EndsRollback is the revision to which a deployment is pinned, if the write ends that.
-	EndsRollback uint64 `json:"ends_rollback"`
-	// Owner is the package of a deployment that was not deleted, because it is foreign.
-	Owner string `json:"owner"`
+	// OtherDeployments are, for a package, its stored deployments that are not in the batch. Omitted counts the
+	// deployments that were not planned.
+	OtherDeployments []AffectedDeployment `json:"others"`
+	Omitted          int                  `json:"omitted"`
+	// UnpinnedRevision is set if a rollback has pinned the deployment to a revision, and this write removes the pin. It
+	// is that revision.
+	UnpinnedRevision uint64 `json:"ends_rollback"`
+	// OwnerPackage is set if a deployment was not deleted because it belongs to another package. It names that package.
+	OwnerPackage string `json:"owner"`
 }
 
 // ID returns KIND/NAME.
-func (t *Thing) ID() string { return t.Kind + "/" + t.Name }
+func (t *ItemResult) ID() string { return t.Kind + "/" + t.Name }
 
-// Changes reports whether the thing is written or deleted.
-func (t *Thing) Changes() bool {
-	return t.Outcome != "unchanged" && t.Outcome != manifest.Absent && t.Outcome != manifest.Foreign
+// IsChange reports whether the document is written or deleted.
+func (t *ItemResult) IsChange() bool {
+	return t.Outcome != "unchanged" && t.Outcome != manifest.DeletionNotFound && t.Outcome != manifest.DeletionSkippedOtherPackage
 }
 
-// Follower is a deployment whose package is written. Its Would is empty if it was not planned.
-type Follower struct {
+// AffectedDeployment is a stored deployment whose package the batch writes. Its Action is empty if it was not planned.
+type AffectedDeployment struct {
 	model.Plan
 	Generation uint64 `json:"generation"`
 }
 
-// timePerChange is what a batch may take for each of its parts, beyond the timeout of a request.
+// timePerChange is the extra time that a batch gets for each document or deletion, on top of the request timeout.
 const timePerChange = 50 * time.Millisecond
 
-// Apply hands a batch to the server, which judges it as a whole, and then stores what changes.
-func Apply(ctx context.Context, c *client.Client, batch manifest.Batch, o ApplyOptions) (applied Applied, _ error) {
+// Apply sends a batch to the server, which validates it as a whole, and then stores the documents that have changed.
+func Apply(ctx context.Context, c *client.Client, batch manifest.Batch, o ApplyOptions) (applied ApplyResult, _ error) {
 	body, err := json.Marshal(batch)
 	if err != nil {
 		return applied, fmt.Errorf("encode documents: %w", err)
 	}
 	r := client.Request{
-		Method: http.MethodPost, Path: client.Resource("apply"), Body: body,
-		Query: url.Values{"allow": o.Allowed}, Header: http.Header{"Content-Type": {manifest.BatchType}},
-		Wait: time.Duration(len(batch.Documents)+len(batch.Deletions)) * timePerChange,
+		Method: http.MethodPost, Path: client.APIPath("apply"), Body: body,
+		Query: url.Values{"allow": o.Allowed}, Header: http.Header{"Content-Type": {manifest.BatchContentType}},
+		ExtraTimeout: time.Duration(len(batch.Documents)+len(batch.Deletions)) * timePerChange,
 	}
 	for name, isSet := range map[string]bool{"dry_run": o.DryRun, "force": o.Force, "take_over": o.TakeOver} {
 		if isSet {
@@ -105,15 +109,15 @@ func DocumentsOf(set manifest.Set) (documents []manifest.Document, err error) {
 		documents, err = append(documents, manifest.Document{Kind: kind, Body: body}), errors.Join(err, failed)
 	}
 	for _, c := range set.Clusters {
-		body, err := client.ClusterObject(c)
+		body, err := client.ClusterBody(c)
 		add(manifest.KindCluster, body, err)
 	}
 	for _, p := range set.Packages {
-		body, err := client.ObjectOf(model.EncodePackage(p))
+		body, err := client.WrapInBraces(model.EncodePackage(p))
 		add(manifest.KindPackage, body, err)
 	}
 	for _, d := range set.Deployments {
-		body, err := client.ObjectOf(model.EncodeDeployment(d))
+		body, err := client.WrapInBraces(model.EncodeDeployment(d))
 		add(manifest.KindDeployment, body, err)
 	}
 	return documents, err

@@ -19,5 +19,5 @@ func OfDeletion(ctx context.Context, c *client.Client, collection, name string, 
 	case client.Clusters:
 		query.Set("force", strconv.FormatBool(force))
 	}
-	return client.Answer[model.DeletionPlan](ctx, c, client.Request{Method: http.MethodDelete, Path: client.Resource(collection, name), Query: query})
+	return client.DoAndDecode[model.DeletionPlan](ctx, c, client.Request{Method: http.MethodDelete, Path: client.APIPath(collection, name), Query: query})
 }

@@ -29,12 +29,12 @@ func OfRollback(ctx context.Context, c *client.Client, key string, revision uint
 	if err != nil {
 		return none, fmt.Errorf("encode request: %w", err)
 	}
-	return client.Answer[model.Plan](ctx, c, client.Request{
-		Method: http.MethodPost, Path: client.Resource(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}, "allow": allowed}, Body: body,
+	return client.DoAndDecode[model.Plan](ctx, c, client.Request{
+		Method: http.MethodPost, Path: client.APIPath(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}, "allow": allowed}, Body: body,
 	})
 }
 
 // Get reads where a stored deployment should run now, and why.
 func Get(ctx context.Context, c *client.Client, key string) (model.Plan, error) {
-	return client.Get[model.Plan](ctx, c, client.Resource(client.Deployments, key, "plan"), nil)
+	return client.Get[model.Plan](ctx, c, client.APIPath(client.Deployments, key, "plan"), nil)
 }

@@ -69,15 +69,15 @@ func (w *world) elect() {
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return keeper.Report(d) },
 		BackUpBefore: func(ctx context.Context, key, cluster string, revision uint64) error {
 			w.backupsToday.Add(1)
-			return keeper.BackUpBefore(ctx, key, cluster, revision)
+			return keeper.BackUpBeforeChange(ctx, key, cluster, revision)
 		},
 	})
 	w.must(err)
 	archive := &backup.Archive{
-		Store: w.store, Logger: logger, ProbeEvery: 3 * time.Second,
-		Destinations: []backup.Destination{{Destination: destination.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
+		Store: w.store, Logger: logger, HealthCheckInterval: 3 * time.Second,
+		Destinations: []backup.Destination{{Destination: destination.NewDirectory(w.backupDir), SettingName: "backup.directory", Directory: w.backupDir}},
 		TempDir:      func() (string, error) { return w.spoolDir, nil },
-		Spare:        func(string) (int64, error) { return 1 << 30, nil },
+		SpareBytes:   func(string) (int64, error) { return 1 << 30, nil },
 	}
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
 	clusters := relay.NewClusters(inv, leader.Monitor(), func() time.Duration { return 0 })
@@ -88,9 +88,9 @@ func (w *world) elect() {
 		PlanInput: leader.PlanInput, NewMachine: func() storage.Machine { return fsm.NewMachine() },
 	})
 	keeper = backup.NewScheduler(backup.Deps{
-		Archive: archive, Export: exports.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
-		Changes: exports.ReadChanges, Written: leader.Monitor().Written,
-		Offline: func(name string) bool {
+		Archive: archive, Export: exports.ExportScheduled, OnReportChanged: leader.QueueReconcile, Metrics: set, OnBackupStored: func(string, model.ObjectBackup) {},
+		ReadChanges: exports.ReadChanges, WriteMarker: leader.Monitor().WriteMarker,
+		IsOffline: func(name string) bool {
 			view, exists := inv.Cluster(name)
 			return !exists || !plan.Reachable(view.Health)
 		},
@@ -103,7 +103,7 @@ func (w *world) elect() {
 	var parts sync.WaitGroup
 	parts.Go(func() { _ = server.Serve(listener) }) // a failure shows in the next command
 	parts.Go(func() { _ = inv.Run(ctx) })
-	parts.Go(func() { leader.Follow(ctx) })
+	parts.Go(func() { leader.RunFleetSync(ctx) })
 	parts.Go(func() { leader.Run(leading, w.term) })
 	parts.Go(func() { keeper.Lead(leading) })
 	w.depose = func() {

@@ -68,7 +68,7 @@ func (p people) failToPull(sites ...*site) {
 	for _, s := range sites {
 		p.notef("%s can't pull %s", s.name, image)
 	}
-	p.setPassing(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: "ImagePullBackOff"}}}, sites...)
+	p.setPassing(sim.Faults{Images: []sim.ImageFault{{Image: image, WaitingReason: "ImagePullBackOff"}}}, sites...)
 	p.apply(v)
 	p.night()
 	p.openAllTonight()

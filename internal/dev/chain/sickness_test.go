@@ -22,7 +22,7 @@ const crashes, failsCalls, isRefused = "crashes", "fails each call", "is lost an
 func (a ailment) addTo(faults *sim.Faults) {
 	switch images := a.key() + ":*"; a.kind {
 	case crashes:
-		faults.Images = []sim.ImageFault{{Image: images, Waiting: "CrashLoopBackOff"}}
+		faults.Images = []sim.ImageFault{{Image: images, WaitingReason: "CrashLoopBackOff"}}
 	case failsCalls:
 		faults.Units = append([]sim.UnitFault{{Image: images, MethodsThrow: "its card reader is unplugged"}}, faults.Units...)
 	case isRefused:

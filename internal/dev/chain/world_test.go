@@ -100,7 +100,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func (w *world) addSite(name, window string) {
 	platform := sim.NewPlatform(sim.PlatformConfig{Seed: w.seed})
-	s := &site{name: name, Server: sim.StartFor(w, sim.Config{Name: name, Platform: platform, Network: w.network, JournalSize: 1})}
+	s := &site{name: name, Server: sim.StartForTest(w, sim.Config{Name: name, Platform: platform, Network: w.network, JournalSize: 1})}
 	w.must(os.Mkdir(filepath.Join(w.secretsDir, name), 0o700))
 	w.must(s.WriteKubeconfig(filepath.Join(w.secretsDir, name, "kubeconfig")))
 	w.sites = append(w.sites, s)

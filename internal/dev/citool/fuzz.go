@@ -70,8 +70,8 @@ func fuzzFunctions(source []byte) (names []string) {
 	return names
 }
 
-// fuzzOne runs one target. If the time runs out at a bad moment, the go command reports its own
-// deadline as a failure. The target has then run for the whole time, and found nothing.
+// fuzzOne runs one fuzz target. If the time runs out at a bad moment, the go command reports its own deadline as a
+// failure. fuzzOne treats that as success, because the target has run for the whole time and found nothing.
 func fuzzOne(target fuzzTarget, each time.Duration, out io.Writer) error {
 	output, err := exec.Command("go", "test", "-vet=off", "-run", "^$", "-fuzz", "^"+target.name+"$",
 		"-fuzztime", each.String(), "-fuzzminimizetime", "10s", target.pkg).CombinedOutput()
@@ -84,5 +84,5 @@ func fuzzOne(target fuzzTarget, each time.Duration, out io.Writer) error {
 
 var bareDeadline = regexp.MustCompile(`(?m)^--- FAIL: Fuzz\w* \(.*\)\n +context deadline exceeded\nFAIL\n`)
 
-// deadlineOnly reports whether the deadline is all that a failed run complains of.
+// deadlineOnly reports whether the only error in the output of a failed run is "context deadline exceeded".
 func deadlineOnly(output []byte) bool { return bareDeadline.Match(output) }

@@ -17,13 +17,14 @@ import (
 // slowest is how many tests the report names as the slowest.
 const slowest = 10
 
-// The summary repeats the last lines that a failed test wrote itself, since logs are long and a CI
-// may keep only their end.
+// repeated is how many of a failed test's own last log lines the summary repeats. Logs are long, and a CI may keep only
+// their end.
 const repeated = 3
 
 var ownLine = regexp.MustCompile(`(?m)^ +\w+_test\.go:\d+: .*\n`)
 
-// A crash fails hundreds of tests at once, so the summary ends with its first lines.
+// crashLines is how many lines from the start of a panic are printed at the end of the summary. A crash fails hundreds
+// of tests at once, so its cause is hard to find otherwise.
 const crashLines = 20
 
 var crashStart = regexp.MustCompile(`^(panic|fatal error): `)
@@ -61,8 +62,9 @@ type testReport struct {
 	passed  []testResult
 	failed  []testID
 	skipped []testID
-	// said holds what each failed test reported last, without the logs of its nodes.
-	said map[testID][]string
+	// lastLines holds the last log lines of each failed test. It leaves out the logs of the nodes that the test
+	// started.
+	lastLines map[testID][]string
 	// crashes holds, by package, the first lines of a panic or of a fatal error of the runtime.
 	crashes map[string][]string
 }
@@ -81,20 +83,19 @@ type testResult struct {
 	elapsed time.Duration
 }
 
-// reportTests turns the events of r into a report on out: one line per package, the full output of
-// each failure, and the slowest tests. The line "N passed, N failed" goes to totals, so that the
-// gate can print it last. Skipped or unfinished tests, and packages that did not build, count as
-// failed. Running no tests at all is also an error.
+// reportTests turns the events of r into a report on out: one line per package, the full output of each failure, and
+// the slowest tests. The line "N passed, N failed" goes to totals, so that the CI script can print it last. Skipped or
+// unfinished tests, and packages that did not build, count as failed. Running no tests at all is also an error.
 func reportTests(r io.Reader, out, totals io.Writer) error {
 	rep := &testReport{
-		out:     out,
-		output:  map[testID]*strings.Builder{},
-		running: map[testID]bool{},
-		paused:  map[testID]bool{},
-		unrun:   map[string]int{},
-		builds:  map[string]*strings.Builder{},
-		said:    map[testID][]string{},
-		crashes: map[string][]string{},
+		out:       out,
+		output:    map[testID]*strings.Builder{},
+		running:   map[testID]bool{},
+		paused:    map[testID]bool{},
+		unrun:     map[string]int{},
+		builds:    map[string]*strings.Builder{},
+		lastLines: map[testID][]string{},
+		crashes:   map[string][]string{},
 	}
 	rep.mu.Lock()
 	rep.quiet = time.AfterFunc(quietLimit, rep.showProgress)
@@ -208,13 +209,13 @@ func (rep *testReport) endPackage(id testID, ev testEvent) {
 		delete(rep.running, test)
 		rep.fail(test)
 	}
-	rep.leave(func(t testID) bool { return t.pkg == id.pkg })
+	rep.countUnrun(func(t testID) bool { return t.pkg == id.pkg })
 	verdict := "ok  "
 	switch {
 	case ev.Action == "fail":
 		verdict = "FAIL"
-		// Failed tests have already been reported. A package that fails without one did not build,
-		// or died outside its tests.
+		// Failed tests have already been reported. If a package fails without a failed test, it did not build, or it
+		// crashed outside its tests.
 		if !rep.failedIn(id.pkg) {
 			rep.fail(id)
 		}
@@ -245,7 +246,7 @@ func (rep *testReport) fail(id testID) {
 	rep.failed = append(rep.failed, id)
 	if b := rep.output[id]; b != nil {
 		lines := ownLine.FindAllString(b.String(), -1)
-		rep.said[id] = lines[max(0, len(lines)-repeated):]
+		rep.lastLines[id] = lines[max(0, len(lines)-repeated):]
 	}
 	rep.show("FAIL", id)
 }
@@ -259,10 +260,10 @@ func (rep *testReport) show(verdict string, id testID) {
 	}
 }
 
-// leave counts the tests that never got their turn. go test attributes a dying package's last
-// output, such as the stacks after a timeout, to the test that printed last. That may be one of
-// these tests, so their output is shown.
-func (rep *testReport) leave(selected func(testID) bool) {
+// countUnrun counts the paused parallel tests that never resumed. go test attributes a dying package's last output,
+// such as the stacks after a timeout, to the test that printed last. That may be one of these tests, so their output is
+// shown.
+func (rep *testReport) countUnrun(selected func(testID) bool) {
 	for test := range rep.paused {
 		if !selected(test) {
 			continue
@@ -289,7 +290,7 @@ func (rep *testReport) finish() {
 	for _, test := range rep.runningIn(all) {
 		rep.fail(test)
 	}
-	rep.leave(all)
+	rep.countUnrun(all)
 	for _, pkg := range slices.Sorted(maps.Keys(rep.builds)) {
 		fmt.Fprintf(rep.out, "--- BUILD %s\n%s", pkg, rep.builds[pkg])
 	}
@@ -301,7 +302,7 @@ func (rep *testReport) finish() {
 		fmt.Fprintf(rep.out, "never ran: %d tests of %s\n", rep.unrun[pkg], pkg)
 	}
 	for _, id := range rep.failed {
-		fmt.Fprintf(rep.out, "failed: %s\n%s", id, strings.Join(rep.said[id], ""))
+		fmt.Fprintf(rep.out, "failed: %s\n%s", id, strings.Join(rep.lastLines[id], ""))
 	}
 	for _, pkg := range slices.Sorted(maps.Keys(rep.crashes)) {
 		if rep.failedIn(pkg) {

@@ -21,7 +21,7 @@ type smell struct {
 	why     string
 }
 
-// smells holds the patterns; each is written so that it does not match itself.
+// smells lists the forbidden patterns. Each is written so that it does not match its own source text.
 var smells = []smell{
 	{
 		regexp.MustCompile(`(?:^|[\s"'=:(,` + "`" + `])/(?:root|home|Users|work)/\w`),
@@ -63,7 +63,7 @@ func checkTracked(out io.Writer) error {
 	return nil
 }
 
-// smellsOf returns the findings of one file.
+// smellsOf returns the problems of one file: an excessive size, and each line that matches a forbidden pattern.
 func smellsOf(name string, content []byte) []string {
 	var findings []string
 	if len(content) > maxTrackedBytes {

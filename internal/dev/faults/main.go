@@ -75,7 +75,8 @@ func parse(args []string) (o options, err error) {
 	flags.StringVar(&o.keep, "keep", "", "an empty folder for logs and data; default: a temporary one, which stays when something was found")
 	flags.BoolVar(&o.list, "list", false, "only list the kinds of faults, and those that can be planted")
 	flags.BoolVar(&o.verbose, "v", false, "print each fault")
-	// These are for the inner run, which cannot build programs.
+	// The remaining flags are for the copy of this command that runs in isolated namespaces, where it cannot build
+	// programs.
 	flags.StringVar(&o.program, "program", "", "a program that was built for this before")
 	flags.StringVar(&o.failpoints, "failpoints", "", "its failpoints, with commas")
 	flags.StringVar(&o.earlier, "earlier", "", "the program of that release")
@@ -97,7 +98,7 @@ func run(args []string, out io.Writer) (code int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if o.program != "" {
-		return fire(ctx, o, out)
+		return runRounds(ctx, o, out)
 	}
 	dir, err := os.MkdirTemp("", "oprc-pm-faults-")
 	if err != nil {
@@ -119,14 +120,14 @@ func run(args []string, out io.Writer) (code int, err error) {
 	plants := []string{o.plant}
 	if o.plant == "all" {
 		plants = nil
-		for _, p := range instrument.PlantedFaults() {
+		for _, p := range instrument.PlantedBugs() {
 			plants = append(plants, p.Name)
 		}
 	}
 	for _, plant := range plants {
 		begun := time.Now()
 		program := filepath.Join(dir, "oprc-pm")
-		points, err := instrument.Build(ctx, program, instrument.Options{Clock: true, Plant: plant})
+		points, err := instrument.Build(ctx, program, instrument.Options{Clock: true, PlantedBug: plant})
 		if err != nil {
 			return 1, err
 		}
@@ -153,18 +154,18 @@ const foundCode = 3
 func list(out io.Writer) error {
 	var text strings.Builder
 	for _, k := range campaign.Kinds() {
-		fmt.Fprintf(&text, "%-18s %s\n", k.Name, k.About)
+		fmt.Fprintf(&text, "%-18s %s\n", k.Name, k.Description)
 	}
 	text.WriteString("\nTo be planted:\n")
-	for _, p := range instrument.PlantedFaults() {
-		fmt.Fprintf(&text, "%-18s %s\n", p.Name, p.What)
+	for _, p := range instrument.PlantedBugs() {
+		fmt.Fprintf(&text, "%-18s %s\n", p.Name, p.Description)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err
 }
 
-// fire runs rounds until the time is up or a violation is found.
-func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
+// runRounds runs test rounds, each with a new control plane, until the time is up or a guarantee is violated.
+func runRounds(ctx context.Context, o options, out io.Writer) (code int, err error) {
 	keep := o.keep
 	if keep == "" {
 		if keep, err = os.MkdirTemp("", "oprc-pm-faults-found-"); err != nil {
@@ -176,7 +177,7 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 		level = slog.LevelDebug
 	}
 	points := listOf(o.failpoints)
-	total := campaign.Result{Struck: map[string]int{}}
+	total := campaign.Result{FaultCounts: map[string]int{}}
 	begun := time.Now()
 	length := time.Duration(o.minutes * float64(time.Minute))
 	rounds, idle := 0, 0
@@ -191,22 +192,22 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 			earlier = ""
 		}
 		result, err := campaign.Run(ctx, campaign.Options{
-			Dir: dir, Earlier: earlier, Etcd: o.etcdPath, Program: o.program, Failpoints: points, Seed: seed, Only: listOf(o.only), Without: listOf(o.without),
+			Dir: dir, EarlierProgram: earlier, Etcd: o.etcdPath, Program: o.program, Failpoints: points, Seed: seed, Only: listOf(o.only), Without: listOf(o.without),
 			Duration: min(o.round, length-time.Since(begun)),
 			Log:      slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level})),
 		})
 		if ctx.Err() != nil {
 			return 1, errors.New("interrupted")
 		}
-		if errors.Is(err, campaign.ErrInvalid) {
+		if errors.Is(err, campaign.ErrInconclusive) {
 			_, _ = fmt.Fprintf(out, "not counted: %v\n", err)
 			idle++
 		} else {
 			total.Add(result)
 		}
-		if err != nil && !errors.Is(err, campaign.ErrInvalid) {
+		if err != nil && !errors.Is(err, campaign.ErrInconclusive) {
 			verdict := fmt.Sprintf("%s\n\nFOUND in round %d, after %v:\n  %s\n\nLogs and data: %s\nAgain: make faults FAULTSFLAGS='--seed %d --minutes %.0f%s'\n",
-				total, rounds+1, time.Since(begun).Round(time.Second), campaign.Explain(err), dir, seed, max(1, o.round.Minutes()), repeated(o))
+				total, rounds+1, time.Since(begun).Round(time.Second), campaign.FormatError(err), dir, seed, max(1, o.round.Minutes()), repeated(o))
 			return foundCode, report(out, dir, verdict)
 		}
 		if err := os.RemoveAll(dir); err != nil {
@@ -215,7 +216,7 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 	}
 	_, _ = fmt.Fprintf(out, "%d rounds in %v: %s\n", rounds-idle, time.Since(begun).Round(time.Second), total)
 	if idle > 0 {
-		// With so few checks, finding nothing proves nothing.
+		// Some rounds checked too few operations to be conclusive, so the run fails although it found no violation.
 		return 1, errors.Join(fmt.Errorf("%d rounds had too little load: this machine is too busy for them", idle), os.RemoveAll(keep))
 	}
 	return 0, os.RemoveAll(keep)

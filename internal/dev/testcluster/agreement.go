@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// cleanup is the check at the end of every test.
+// cleanup runs at the end of every test. It heals the network, checks that the nodes agree, and closes them.
 func (c *Cluster) cleanup() {
 	c.Heal()
 	c.checkAgreement()
@@ -30,7 +30,7 @@ func (c *Cluster) checkAgreement() {
 		return
 	}
 	var last error
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {

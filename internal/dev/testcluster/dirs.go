@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// StoppedNode returns the directory of a single node that was shut down cleanly, with a snapshot
+// StoppedNodeDir returns the directory of a single node that was shut down cleanly, with a snapshot
 // and log entries after it.
-func StoppedNode(t testing.TB, c *Cluster) string {
+func StoppedNodeDir(t testing.TB, c *Cluster) string {
 	t.Helper()
 	for i := range 40 {
 		MustPut(t, c.Node(0), fmt.Sprintf("p%d", i%7), fmt.Sprint(i))
@@ -26,7 +26,7 @@ func StoppedNode(t testing.TB, c *Cluster) string {
 	return c.Config(0).DataDir
 }
 
-// MustCheck checks a stopped node's directory.
+// MustCheck runs datadir.Check on a stopped node's directory, and fails the test if that returns an error.
 func MustCheck(t testing.TB, dir string) datadir.CheckReport {
 	t.Helper()
 	report, err := datadir.Check(dir)
@@ -36,8 +36,8 @@ func MustCheck(t testing.TB, dir string) datadir.CheckReport {
 	return report
 }
 
-// Copied returns a copy of a directory, for a test to damage.
-func Copied(t testing.TB, dir string) string {
+// CopyDir returns a copy of a directory, for a test to damage.
+func CopyDir(t testing.TB, dir string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "node")
 	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {

@@ -18,8 +18,9 @@ type fabric struct {
 	// gossips maps gossip addresses to nodes; mute holds the nodes whose gossip is cut off.
 	gossips map[string]int
 	mute    map[int]bool
-	// vacant holds the gossip addresses of the nodes that are down. The others keep trying them, and the kernel may give
-	// such a port to a node of another test, whose cluster would then get our members.
+	// vacant holds the gossip addresses of the nodes that are down, to which gossip is blocked. The other nodes keep
+	// trying these addresses, and the kernel may give such a port to a node of another test, whose cluster would then
+	// learn of our members.
 	vacant map[string]bool
 }
 
@@ -28,7 +29,7 @@ func newFabric() *fabric {
 		gossips: make(map[string]int), vacant: make(map[string]bool)}
 }
 
-// of is the network as node i sees it.
+// of returns the network as node i sees it.
 func (f *fabric) of(i int) *nodeNetwork { return &nodeNetwork{fabric: f, node: i} }
 
 var errCut = errors.New("the network is cut here")
@@ -130,7 +131,7 @@ func (n *nodeNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// Passes implements the filter of gossip packets.
+// Passes reports whether this node may send a gossip packet to addr.
 func (n *nodeNetwork) Passes(addr string) bool {
 	n.fabric.mu.Lock()
 	defer n.fabric.mu.Unlock()
@@ -184,8 +185,8 @@ func (c *fabricConn) Close() error {
 // is not cut, because it is only a hint.
 func (c *Cluster) Partition(ids ...int) { c.fabric.partition(ids) }
 
-// Mute cuts off the gossip of the given nodes. Without arguments, it restores all gossip.
-func (c *Cluster) Mute(ids ...int) { c.fabric.setMute(ids) }
+// BlockGossip cuts off the gossip of the given nodes. Without arguments, it restores all gossip.
+func (c *Cluster) BlockGossip(ids ...int) { c.fabric.setMute(ids) }
 
 // Heal undoes Partition.
 func (c *Cluster) Heal() { c.fabric.heal() }

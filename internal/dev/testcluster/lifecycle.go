@@ -27,8 +27,8 @@ func (c *Cluster) StartAlone(i int) *cluster.Node {
 	return c.start(i, c.slots[i].cfg)
 }
 
-// Forget closes node i and leaves it out of all checks, for a node that turned out not to be a
-// replica of the others.
+// Forget closes node i, which leaves it out of all checks. It is for a node whose state is not a replica of the other
+// nodes' state.
 func (c *Cluster) Forget(i int) { c.t.Helper(); c.Crash(i) }
 
 func (c *Cluster) start(i int, cfg cluster.Config) *cluster.Node {
@@ -69,7 +69,8 @@ func (c *Cluster) deps(i int) cluster.Deps {
 	return deps
 }
 
-// TryStart starts node i, which is down, and returns why it does not start.
+// TryStart tries to start node i, which is down and is expected to fail, and returns the error. If the node does start,
+// TryStart closes it and returns an error that says so.
 func (c *Cluster) TryStart(i int) error {
 	node, err := c.open(i, c.slots[i].cfg)
 	if err == nil {
@@ -109,7 +110,7 @@ func (c *Cluster) Stop(i int) {
 // TryStop shuts node i down gracefully and returns the error.
 func (c *Cluster) TryStop(i int) error {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	node := c.Node(i)
 	c.slots[i].node = nil
@@ -120,12 +121,12 @@ func (c *Cluster) TryStop(i int) error {
 // Crash stops node i abruptly: its connections break first, then it is closed.
 func (c *Cluster) Crash(i int) {
 	c.t.Helper()
-	c.Take(i)()
+	c.PrepareCrash(i)()
 }
 
-// Take marks node i as down and returns a function that crashes it. It is for tests whose clients
+// PrepareCrash marks node i as down and returns a function that crashes it. It is for tests whose clients
 // concurrently pick among the running nodes.
-func (c *Cluster) Take(i int) (crash func()) {
+func (c *Cluster) PrepareCrash(i int) (crash func()) {
 	c.t.Helper()
 	node := c.Node(i)
 	c.slots[i].node = nil
@@ -140,9 +141,9 @@ func (c *Cluster) Take(i int) (crash func()) {
 	}
 }
 
-// End closes node i without notifying the others, like a process exit: its connections close, and
+// Exit closes node i without notifying the others, like a process exit: its connections close, and
 // its port refuses new ones.
-func (c *Cluster) End(i int) {
+func (c *Cluster) Exit(i int) {
 	c.t.Helper()
 	node := c.Node(i)
 	c.slots[i].node = nil

@@ -18,7 +18,7 @@ type options struct {
 // Option changes how New builds the cluster.
 type Option func(*options)
 
-// WithLogStore keeps the nodes' logs in the store named, whatever the default is.
+// WithLogStore makes the nodes keep their Raft logs in the named store instead of the default one.
 func WithLogStore(name string) Option {
 	return WithConfig(func(_ int, cfg *cluster.Config) { cfg.LogStore = name })
 }
@@ -33,8 +33,8 @@ func WithDeps(fn func(i int, d *cluster.Deps)) Option {
 	return func(o *options) { o.provide = append(o.provide, fn) }
 }
 
-// WithExpect sets bootstrap-expect of all nodes; the default is their number.
-func WithExpect(n int) Option { return func(o *options) { o.expect = n } }
+// WithBootstrapExpect sets the bootstrap-expect setting of all nodes. The default is the number of nodes.
+func WithBootstrapExpect(n int) Option { return func(o *options) { o.expect = n } }
 
 // NotStarted leaves all nodes down; the test starts them.
 func NotStarted() Option { return func(o *options) { o.idle = true } }
@@ -53,7 +53,7 @@ func FastConfig() cluster.Config {
 	cfg.MembershipInterval = slowness * 50 * time.Millisecond
 	cfg.DigestInterval = slowness * 100 * time.Millisecond
 	cfg.IOTimeout = 2 * time.Second
-	cfg.DefaultTimeout = patience // tests give many requests no deadline of their own
+	cfg.DefaultTimeout = waitTimeout // tests give many requests no deadline of their own
 	cfg.HistoryEntries = 4096
 	cfg.HistoryBytes = 4 << 20
 	cfg.FastGossip = true

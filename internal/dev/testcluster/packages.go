@@ -8,10 +8,10 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// Put is a command that stores a small package; value is kept in its version.
+// Put returns a command that stores a small package, with value as the package's version.
 func Put(name, value string) storage.PutPackage { return storagetest.PutRegister(name, value) }
 
-// Get reads back the value that Put stored; "" when there is none.
+// Get returns the value that Put stored, or "" if there is none.
 func Get(ctx context.Context, s storage.Store, name string, opts storage.ReadOptions) (string, error) {
 	return storagetest.GetRegister(ctx, s, name, opts)
 }
@@ -19,7 +19,7 @@ func Get(ctx context.Context, s storage.Store, name string, opts storage.ReadOpt
 // MustPut writes a package through a node, and fails the test on error.
 func MustPut(t testing.TB, n storage.Store, name, value string) storage.Result {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	res, err := n.Apply(ctx, storage.Request{Command: Put(name, value)})
 	if err != nil {
@@ -28,10 +28,10 @@ func MustPut(t testing.TB, n storage.Store, name, value string) storage.Result {
 	return res
 }
 
-// WantValue reads a package through a node and compares.
+// WantValue reads a package through a node, and fails the test unless its value is want.
 func WantValue(t testing.TB, n storage.Store, opts storage.ReadOptions, name, want string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	got, err := Get(ctx, n, name, opts)
 	if err != nil {

@@ -2,5 +2,5 @@
 
 package testcluster
 
-// slowness stretches timers and polling.
+// slowness is the factor by which timers and polling intervals are lengthened.
 const slowness = 1

@@ -18,10 +18,10 @@ import (
 // anyAddr is a free port on loopback.
 const anyAddr = "127.0.0.1:0"
 
-// patience is how long anything may take on a busy machine.
-const patience = time.Minute
+// waitTimeout limits every wait and request. It is long enough for a busy machine.
+const waitTimeout = time.Minute
 
-// Cluster is a set of nodes. Its methods are for the goroutine of the test.
+// Cluster is a set of nodes. Only the test's own goroutine may call its methods.
 type Cluster struct {
 	t      testing.TB
 	fabric *fabric
@@ -41,7 +41,8 @@ type slot struct {
 // New starts n nodes that bootstrap a cluster, and waits until all are ready.
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
-	// The directory outlives the nodes: cleanups run last in, first out.
+	// t.TempDir is called before t.Cleanup below. Cleanups run last in, first out, so the directory is removed after
+	// the nodes have closed.
 	c := &Cluster{t: t, fabric: newFabric(), logs: &testLog{t: t}, dir: t.TempDir()}
 	c.opts.expect, c.opts.nodes = n, n
 	for _, o := range opts {
@@ -83,5 +84,5 @@ func (c *Cluster) Add(expect int) int {
 // Config returns the settings of node i, to be changed while it is down.
 func (c *Cluster) Config(i int) *cluster.Config { return &c.slots[i].cfg }
 
-// Size is the number of slots.
+// Size returns the number of nodes, including those that are down.
 func (c *Cluster) Size() int { return len(c.slots) }

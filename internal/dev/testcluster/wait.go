@@ -86,7 +86,7 @@ func (c *Cluster) WaitVoters(t testing.TB, n int) {
 // Wait polls cond until it returns nil, or fails the test with its last error.
 func Wait(t testing.TB, what string, cond func() error) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	tick := time.NewTicker(slowness * 10 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -95,7 +95,7 @@ func Wait(t testing.TB, what string, cond func() error) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("waited %s for %s: %v", patience, what, err)
+			t.Fatalf("waited %s for %s: %v", waitTimeout, what, err)
 		}
 		<-tick.C
 	}

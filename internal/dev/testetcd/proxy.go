@@ -14,7 +14,8 @@ type Proxy struct {
 
 	mu     sync.Mutex // guards the fields below
 	target string
-	// refuse closes new connections. holdUp and holdDown hold back data to and from the server.
+	// refuse makes the proxy close new connections. holdUp blocks data to the server, and holdDown blocks data from the
+	// server.
 	refuse, holdUp, holdDown bool
 	// delay is how long each chunk is delayed.
 	delay   time.Duration
@@ -55,8 +56,8 @@ func (p *Proxy) Cut() {
 // Freeze keeps connections open and lets nothing through.
 func (p *Proxy) Freeze() { p.set(func() { p.holdUp, p.holdDown = true, true }) }
 
-// HoldAnswers lets requests through and holds back the server's responses.
-func (p *Proxy) HoldAnswers() { p.set(func() { p.holdDown = true }) }
+// BlockResponses lets requests through and holds back the server's responses.
+func (p *Proxy) BlockResponses() { p.set(func() { p.holdDown = true }) }
 
 // Slow delays each chunk, in both directions.
 func (p *Proxy) Slow(delay time.Duration) { p.set(func() { p.delay = delay }) }
@@ -109,7 +110,7 @@ func (p *Proxy) handle(client net.Conn) {
 	p.mu.Unlock()
 }
 
-// copy forwards data while hold allows it, until either side closes.
+// copy forwards data until either side closes. It pauses while *hold is true.
 func (p *Proxy) copy(to, from net.Conn, hold *bool) {
 	defer to.Close()
 	defer from.Close()
@@ -130,7 +131,7 @@ func (p *Proxy) copy(to, from net.Conn, hold *bool) {
 	}
 }
 
-// pass waits until data may be forwarded. It returns false after a cut.
+// pass waits until data may be forwarded. It returns false if Cut has been called.
 func (p *Proxy) pass(hold *bool) bool {
 	for delayed := false; ; {
 		p.mu.Lock()

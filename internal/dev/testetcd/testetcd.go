@@ -71,7 +71,7 @@ func member(t testing.TB, i int, client, peer url.URL) *embed.Config {
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
 	cfg.LogLevel = "panic"
 	cfg.UnsafeNoFsync = true
-	// Short, so that a lost leader costs a test little, and long enough for a busy
+	// The election timeout is short, so that a lost leader delays a test only briefly, but long enough for a busy
 	// machine.
 	cfg.TickMs, cfg.ElectionMs = 50, 500
 	return cfg
@@ -103,8 +103,8 @@ func freeURLs(t testing.TB, n int) (free []url.URL) {
 	return nil
 }
 
-// Client returns a client of all members, for actions that a node does not perform. opts can give
-// it credentials.
+// Client returns an etcd client for all members, with which a test can act on etcd directly. opts can give the client
+// credentials.
 func (c *Cluster) Client(opts ...func(*clientv3.Config)) *clientv3.Client {
 	c.t.Helper()
 	config := clientv3.Config{Endpoints: c.Endpoints(), DialTimeout: 10 * time.Second, Logger: zap.NewNop()}
@@ -132,7 +132,7 @@ func (c *Cluster) Endpoints() []string {
 	return endpoints
 }
 
-// Leader returns the member that leads, or -1.
+// Leader returns the index of the member that is the leader, or -1.
 func (c *Cluster) Leader() int {
 	for i, server := range c.servers {
 		if server != nil && uint64(server.Server.MemberID()) == server.Server.Lead() {
@@ -150,8 +150,8 @@ func (c *Cluster) Stop(i int) {
 	}
 }
 
-// Kill cuts a member off from its peers, so that it cannot hand anything over, and then stops it.
-// (The server's own hard stop closes its database while calls are still using it.)
+// Kill cuts a member off from its peers, so that it cannot transfer leadership, and then stops it. Kill does not use
+// etcd's own hard stop, which closes the database while calls are still using it.
 func (c *Cluster) Kill(i int) {
 	server := c.servers[i]
 	if server == nil {

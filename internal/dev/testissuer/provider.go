@@ -24,28 +24,28 @@ import (
 )
 
 const (
-	// ClientID is the client through which people sign in.
+	// ClientID is the id of the OAuth client through which users sign in.
 	ClientID = "oprc-pm"
-	// Person is the provider's name for the signed-in user.
-	Person = "id1"
-	// keysPath is where the keys are.
+	// DefaultSubject is the subject claim of the signed-in user.
+	DefaultSubject = "id1"
+	// keysPath is the path of the provider's JSON Web Key Set.
 	keysPath = "/keys"
 )
 
-// Provider is one provider.
+// Provider is a running OpenID provider.
 type Provider struct {
 	// URL is its issuer URL.
 	URL string
-	// KeysAsked counts the requests for its keys.
-	KeysAsked atomic.Int64
-	// Down makes it answer 503 to everything.
+	// KeyRequests counts the requests for the provider's key set.
+	KeyRequests atomic.Int64
+	// Down makes the provider respond with 503 to every request.
 	Down atomic.Bool
 
-	// mu guards all below.
+	// mu guards the fields below.
 	mu        sync.Mutex
 	keys      map[jose.SignatureAlgorithm]key
 	redirects []string
-	answers   Answers
+	answers   Behavior
 }
 
 // New starts a provider that ends with the test.
@@ -53,7 +53,7 @@ func New(t testing.TB) *Provider {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	p := &Provider{URL: "http://" + server.Listener.Addr().String(), redirects: []string{"http://127.0.0.1/callback"}}
-	p.Rotate(t)
+	p.RotateKeys(t)
 	users := storage.NewUserStore(p.URL)
 	store := &providerStore{Storage: storage.NewStorageWithClients(users, map[string]*storage.Client{ClientID: storage.NativeClient(ClientID)}), p: p}
 	provider, err := op.NewProvider(&op.Config{
@@ -68,20 +68,20 @@ func New(t testing.TB) *Provider {
 	signedIn := op.NewIssuerInterceptor(provider.IssuerFromRequest)
 	pages.Handle("/login/username", signedIn.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.FormValue("authRequestID")
-		if err := store.CheckUsernamePassword(users.GetUserByID(Person).Username, "verysecure", id); err != nil {
+		if err := store.CheckUsernamePassword(users.GetUserByID(DefaultSubject).Username, "verysecure", id); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 		http.Redirect(w, r, op.AuthCallbackURL(provider)(r.Context(), id), http.StatusFound)
 	})))
 	pages.HandleFunc("/device", func(w http.ResponseWriter, r *http.Request) {
-		if err := store.CompleteDeviceAuthorization(r.Context(), r.FormValue("user_code"), Person); err != nil {
+		if err := store.CompleteDeviceAuthorization(r.Context(), r.FormValue("user_code"), DefaultSubject); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
 	})
 	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == keysPath {
-			p.KeysAsked.Add(1)
+			p.KeyRequests.Add(1)
 		}
 		if p.Down.Load() {
 			http.Error(w, "out of order", http.StatusServiceUnavailable)
@@ -96,15 +96,15 @@ func New(t testing.TB) *Provider {
 	return p
 }
 
-// Redirect allows a URL as the redirect target after sign-in.
-func (p *Provider) Redirect(url string) {
+// AllowRedirect allows a URL as the redirect target after sign-in.
+func (p *Provider) AllowRedirect(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.redirects = append(p.redirects, url)
 }
 
-// Rotate replaces all keys with new ones.
-func (p *Provider) Rotate(t testing.TB) {
+// RotateKeys replaces all keys with new ones.
+func (p *Provider) RotateKeys(t testing.TB) {
 	t.Helper()
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -210,7 +210,7 @@ func (s *providerStore) GetClientByClientID(ctx context.Context, id string) (op.
 	return client{c, s.p}, err
 }
 
-// client is a public client that may sign people in with both flows.
+// client is a public OAuth client that may use the authorization code flow and the device flow.
 type client struct {
 	op.Client
 	p *Provider

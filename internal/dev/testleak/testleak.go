@@ -10,9 +10,9 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long goroutines may take to finish on a busy machine. goleak itself waits less
+// exitTimeout is how long goroutines may take to finish on a busy machine. goleak itself waits less
 // than half a second.
-const patience = time.Minute
+const exitTimeout = time.Minute
 
 // Run runs the tests of a package and returns the exit code. The tests fail if they leak
 // goroutines.
@@ -32,10 +32,9 @@ func Find(ignore ...goleak.Option) (err error) {
 	ignore = append(ignore,
 		// The clock of fasthttp's Date header runs for the life of the process.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
-		// The cleanup goroutine of its worker pool takes up to ten seconds to notice that the pool
-		// has stopped.
+		// The cleanup goroutine of fasthttp's worker pool takes up to ten seconds to notice that the pool has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(exitTimeout); ; {
 		if err = goleak.Find(ignore...); err == nil || time.Now().After(deadline) {
 			return err
 		}

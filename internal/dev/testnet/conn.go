@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// pipe carries the bytes of one direction. Unlike net.Pipe it never makes a writer wait: protocols write
-// while they hold a mutex, and synthetic time stands still while a goroutine waits for one.
+// pipe carries the bytes of one direction. Unlike net.Pipe, it never blocks a writer. Some protocols write while they
+// hold a mutex, and the synthetic time of synctest stands still while a goroutine waits for a mutex.
 type pipe struct {
-	// changed has the mutex that guards the other fields.
+	// changed signals any change to the pipe. Its mutex guards the other fields.
 	changed                *sync.Cond
 	data                   bytes.Buffer
 	readerGone, writerGone bool
-	// deadline is that of reads, and alarm wakes them.
+	// deadline is the read deadline, and alarm wakes the blocked readers when it passes.
 	deadline time.Time
 	alarm    *time.Timer
 }

@@ -19,7 +19,7 @@ func (n *Network) Serve(t *testing.T, handler http.Handler) string {
 	return "http://" + l.Addr().String()
 }
 
-// Transport returns a transport that uses the network, and keeps no connection.
+// Transport returns an HTTP transport that dials through the in-memory network, with keep-alives disabled.
 func (n *Network) Transport() *http.Transport {
 	return &http.Transport{DialContext: n.DialContext, DisableKeepAlives: true}
 }

@@ -1,5 +1,5 @@
-// Package testnet is a network in memory. Nothing in it waits for the operating system, so servers and
-// clients that use it can run in the synthetic time of testing/synctest.
+// Package testnet is an in-memory network. Nothing in it waits for the operating system, so servers and clients that
+// use it can run in the synthetic time of testing/synctest.
 package testnet
 
 import (
@@ -27,7 +27,8 @@ type address string
 func (address) Network() string  { return "tcp" }
 func (a address) String() string { return string(a) }
 
-// tcp returns a numeric address in the type that a socket has, from which a server reads its peer's IP address.
+// tcp converts a numeric address to a *net.TCPAddr, the type from which servers read their peer's IP address. It
+// returns any other address unchanged.
 func (a address) tcp() net.Addr {
 	numeric, err := netip.ParseAddrPort(string(a))
 	if err != nil {
@@ -36,7 +37,7 @@ func (a address) tcp() net.Addr {
 	return net.TCPAddrFromAddrPort(numeric)
 }
 
-// Listen is that of net.ListenConfig. Port 0 picks a port that was never used.
+// Listen is like net.ListenConfig.Listen. Port 0 picks a port that was never used.
 func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -55,7 +56,7 @@ func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener,
 	return n.listeners[at], nil
 }
 
-// DialContext is that of net.Dialer.
+// DialContext is like net.Dialer.DialContext.
 func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	n.mu.Lock()
 	l := n.listeners[address(addr)]

@@ -1,5 +1,5 @@
-// Package testotlp is a trace collector for tests. It accepts OTLP over HTTP, like a real one, and
-// reports what it received. It can also hang or refuse.
+// Package testotlp is a trace collector for tests. It accepts OTLP over HTTP, like a real collector, and reports what
+// it received. It can also hang, or refuse requests.
 //
 // Its server has its own goroutines, which stop when the test ends.
 package testotlp
@@ -26,23 +26,23 @@ import (
 // Span is a span that the collector received.
 type Span struct {
 	Name string
-	// Node is the node that sent it.
+	// Node is the node that sent the span.
 	Node string
 	// Trace, ID and Parent are in hex. Parent is empty for the root span.
 	Trace, ID, Parent string
-	// Links are the traces that caused it.
+	// Links are the ids of the traces that the span links to.
 	Links []string
-	// About holds its attributes, as text.
-	About      map[string]string
+	// Attributes holds the span's attributes, as text.
+	Attributes map[string]string
 	Failed     bool
-	Begun, End time.Time
+	Start, End time.Time
 }
 
 // Collector accepts traces at URL.
 type Collector struct {
 	URL string
-	// Refuse is the status of its responses. With 0, it accepts everything.
-	Refuse atomic.Int32
+	// FailureStatus is the HTTP status with which the collector refuses all requests. With 0, it accepts everything.
+	FailureStatus atomic.Int32
 	// Requests counts all requests, including the refused ones.
 	Requests atomic.Int64
 
@@ -56,7 +56,7 @@ func New(t testing.TB) *Collector {
 	c := &Collector{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.Requests.Add(1)
-		if status := int(c.Refuse.Load()); status != 0 {
+		if status := int(c.FailureStatus.Load()); status != 0 {
 			w.WriteHeader(status)
 			return
 		}
@@ -118,12 +118,12 @@ func (c *Collector) take(r *http.Request) error {
 func read(node string, s *trace.Span) Span {
 	span := Span{
 		Name: s.GetName(), Node: node, Trace: hex.EncodeToString(s.GetTraceId()), ID: hex.EncodeToString(s.GetSpanId()),
-		Parent: hex.EncodeToString(s.GetParentSpanId()), About: texts(s.GetAttributes()),
+		Parent: hex.EncodeToString(s.GetParentSpanId()), Attributes: texts(s.GetAttributes()),
 		Failed: s.GetStatus().GetCode() == trace.Status_STATUS_CODE_ERROR,
-		Begun:  time.Unix(0, int64(s.GetStartTimeUnixNano())), End: time.Unix(0, int64(s.GetEndTimeUnixNano())),
+		Start:  time.Unix(0, int64(s.GetStartTimeUnixNano())), End: time.Unix(0, int64(s.GetEndTimeUnixNano())),
 	}
 	if message := s.GetStatus().GetMessage(); message != "" {
-		span.About["status"] = message
+		span.Attributes["status"] = message
 	}
 	for _, link := range s.GetLinks() {
 		span.Links = append(span.Links, hex.EncodeToString(link.GetTraceId()))

@@ -77,13 +77,13 @@ func (s *sites) checkBadAgents(t *testing.T, holder, leader *Node) {
 	var stalled, flooded atomic.Bool
 	running.Go(func() {
 		tunnel.Serve(ctx, stalling, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			stalled.CompareAndSwap(false, r.URL.Path == tunnel.CRMStream)
+			stalled.CompareAndSwap(false, r.URL.Path == tunnel.CRMStreamPath)
 			<-r.Context().Done()
 		}))
 	})
 	running.Go(func() {
 		tunnel.Serve(ctx, endless, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			flooded.CompareAndSwap(false, r.URL.Path == tunnel.CRMStream)
+			flooded.CompareAndSwap(false, r.URL.Path == tunnel.CRMStreamPath)
 			flood(w, settingsFrame)
 		}))
 	})
@@ -136,7 +136,7 @@ func TestAnAgentIsNoProxy(t *testing.T) {
 	client, err := tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return <-sockets, nil }).NewClientConn(t.Context(), "http", addr)
 	noError(t, err)
 	defer client.Close()
-	upgrades := &http.Transport{DialContext: tunnel.Site{Cluster: addr, Through: client}.DialUpgrade, DisableKeepAlives: true}
+	upgrades := &http.Transport{DialContext: tunnel.Site{Cluster: addr, Transport: client}.DialUpgrade, DisableKeepAlives: true}
 	for _, through := range []http.RoundTripper{client, upgrades} {
 		for _, line := range []string{
 			"CONNECT ", "GET /", "POST /streams/" + addr, "POST /streams/crm", "GET /kubernetes/api/v1/namespaces/edge", "GET /kubernetes//" + addr,

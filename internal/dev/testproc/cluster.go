@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Node is one server of a Cluster. Process changes with every start, so only the goroutine that
-// starts and stops nodes may use it. Any goroutine may use the other fields.
+// Node is one server of a Cluster. The field Process changes with every start, so only the goroutine that starts and
+// stops nodes may use that field. Any goroutine may use the other fields.
 type Node struct {
 	*Process
 	Name    string
@@ -51,7 +51,7 @@ type Cluster struct {
 	args  []string
 	// variables are the environment variables of the nodes.
 	variables []string
-	// HTTP has a short timeout, and shares no connections with other tests.
+	// HTTP is the client for requests to the nodes. It has a short timeout, and shares no connections with other tests.
 	HTTP *http.Client
 	// offersTLS makes newly started nodes also serve the API over TLS. encrypted makes Do use TLS.
 	// token is sent with requests.
@@ -127,7 +127,7 @@ func (c *Cluster) WaitReady(t testing.TB, i int, limit time.Duration) {
 	})
 }
 
-// Get reads a path of a node.
+// Get sends a GET request for a path to a node.
 func (c *Cluster) Get(n *Node, path string) (status int, body []byte, err error) {
 	request, err := http.NewRequest(http.MethodGet, n.URL(path), nil)
 	if err != nil {
@@ -149,7 +149,7 @@ func (c *Cluster) identify(request *http.Request) {
 	}
 }
 
-// GetJSON reads a document of a node.
+// GetJSON sends a GET request for a path to a node, and decodes the JSON response.
 func (c *Cluster) GetJSON(n *Node, path string, into any) error {
 	status, body, err := c.Get(n, path)
 	if err != nil {

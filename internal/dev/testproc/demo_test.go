@@ -55,7 +55,7 @@ func TestDemo(t *testing.T) {
 	})
 	for i := range 12 {
 		name := fmt.Sprint("shop-", i+1)
-		site := sim.StartFor(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})})
+		site := sim.StartForTest(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{SecondLength: 10 * time.Millisecond})})
 		if err := errors.Join(os.Mkdir(filepath.Join(n.dir, name), 0o700), site.WriteKubeconfig(filepath.Join(n.dir, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ func StartDev() (*Dev, error) {
 	go func() { d.done <- d.cmd.Wait() }() // ends with the process
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(patience)
+	limit := time.After(minWaitTimeout)
 	for {
 		select {
 		case <-tick.C:
@@ -59,12 +59,12 @@ func StartDev() (*Dev, error) {
 		case err := <-d.done:
 			return nil, errors.Join(fmt.Errorf("the node ended before it had an address: %w", err), os.RemoveAll(dir))
 		case <-limit:
-			return nil, errors.Join(fmt.Errorf("the node has no address after %s", patience), d.cmd.Process.Kill(), <-d.done, os.RemoveAll(dir))
+			return nil, errors.Join(fmt.Errorf("the node has no address after %s", minWaitTimeout), d.cmd.Process.Kill(), <-d.done, os.RemoveAll(dir))
 		}
 	}
 }
 
-// Stop stops it as ^C does, and removes its data.
+// Stop stops the process with SIGINT, and removes its data.
 func (d *Dev) Stop() error {
 	return errors.Join(d.cmd.Process.Signal(syscall.SIGINT), <-d.done, os.RemoveAll(d.dir))
 }

@@ -20,7 +20,7 @@ func TestDispatchSurvivesTheLeader(t *testing.T) {
 	for _, name := range []string{"oaas-1", "oaas-2"} {
 		sims = append(sims, NewSim(t, name, model.ProtocolHTTP, "--latency", "20ms", "--time-to-running", "200ms"))
 	}
-	c := NewOrchestration(t, 3, sims)
+	c := NewClusterWithSims(t, 3, sims)
 	mustPut(t, c, c.Nodes[0], "shop")
 
 	for i := range deployments {

@@ -23,7 +23,7 @@ func TestACallRunsOnceWhenANodeDies(t *testing.T) {
 	kubeconfig := filepath.Join(dataDir(t), "kubeconfig")
 	edge := NewSim(t, "edge", model.ProtocolGRPC, "--as", "field", "--second", "5ms", "--state-dir=", "--kubeconfig", kubeconfig)
 	edge.Kubeconfig = kubeconfig
-	c := NewOrchestration(t, 3, []*Sim{edge})
+	c := NewClusterWithSims(t, 3, []*Sim{edge})
 	file := filepath.Join(dataDir(t), "shop.yml")
 	if err := os.WriteFile(file, []byte(`{name: shop, classes: [{key: C, function_bindings: [{name: f, function_key: f}]}],
   functions: [{key: f, provision_config: {container_image: "img:1"}}], deployments: [{key: D, class_key: C, target_envs: [edge]}]}`), 0o600); err != nil {

@@ -204,7 +204,7 @@ func (n *newcomer) state() string {
 func (n *newcomer) killOnceSaved() {
 	n.t.Helper()
 	n.typeLine("bin/oprc-pm invoke memory plus --object the-last-one")
-	waitFor(n.t, patience, "the simulator saves", func() error {
+	waitFor(n.t, minWaitTimeout, "the simulator saves", func() error {
 		saved, err := os.ReadFile(filepath.Join(n.dir, "data/platform/platform-clusters/platform.json"))
 		if err == nil && !strings.Contains(string(saved), "the-last-one") {
 			err = errors.New("the last object is not in its file")

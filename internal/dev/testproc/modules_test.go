@@ -143,7 +143,7 @@ func TestModuleSurvivesTheLossOfAnyNode(t *testing.T) {
 		c.Start(t, i)
 		waitFor(t, time.Minute, "the emptied node to have all modules, and its vote", func() error {
 			for _, m := range all {
-				if !modules.Below(lost.DataDir).Has(m.id) {
+				if !modules.FolderUnder(lost.DataDir).Has(m.id) {
 					return fmt.Errorf("it lacks %s", m.id)
 				}
 			}

@@ -25,7 +25,7 @@ func startWithDataGrid(t *testing.T) (*Cluster, *Sim) {
 	kubeconfig, file := filepath.Join(dir, "kubeconfig"), filepath.Join(dir, "shop.yml")
 	edge := NewSim(t, "edge", model.ProtocolGRPC, "--as", "field", "--second", "5ms", "--state-dir=", "--kubeconfig", kubeconfig)
 	edge.Kubeconfig = kubeconfig
-	c := NewOrchestration(t, 1, []*Sim{edge})
+	c := NewClusterWithSims(t, 1, []*Sim{edge})
 	mustWrite(t, file, `{name: shop, classes: [{key: C}], deployments: [{key: D, class_key: C, target_envs: [edge]}]}`)
 	if code, out := oprcPM(t, "apply", "-f", file, "--wait=1m", "--server="+c.Nodes[0].URL("")); code != 0 {
 		t.Fatalf("exit code %d: %s", code, out)
@@ -59,14 +59,14 @@ func writeExport(t *testing.T, n int) string {
 func TestAnExportThatIsEndedLeavesNoFile(t *testing.T) {
 	t.Parallel()
 	c, edge := startWithDataGrid(t)
-	if code := startObjects(t, c, "import", writeExport(t, 600)).Wait(t, patience); code != 0 {
+	if code := startObjects(t, c, "import", writeExport(t, 600)).Wait(t, minWaitTimeout); code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
 	for _, want := range []int{130, 1} {
 		noError(t, edge.SetFaults(`{"objects":{"method":"Get","after":500,"hold":true}}`))
 		dir := dataDir(t)
 		export := startObjects(t, c, "export", filepath.Join(dir, "out.jsonl"))
-		waitFor(t, patience, "a part of the export is written", func() error {
+		waitFor(t, minWaitTimeout, "a part of the export is written", func() error {
 			parts, _ := filepath.Glob(filepath.Join(dir, "*"))
 			if part, _ := os.ReadFile(strings.Join(parts, "")); !bytes.Contains(part, []byte(`"id"`)) {
 				return fmt.Errorf("%v has no object", parts)
@@ -78,7 +78,7 @@ func TestAnExportThatIsEndedLeavesNoFile(t *testing.T) {
 		} else {
 			export.Signal(t, syscall.SIGTERM)
 		}
-		code := export.Wait(t, patience)
+		code := export.Wait(t, minWaitTimeout)
 		if left, err := os.ReadDir(dir); code != want || len(left) > 0 || err != nil {
 			t.Errorf("got exit code %d and %v, %v, want %d and no file", code, left, err, want)
 		}
@@ -189,7 +189,7 @@ func measureObjects(t *testing.T, n int) (imported, exported objectFigures) {
 	in, out := writeExport(t, n), filepath.Join(dataDir(t), "out.jsonl")
 	imported = measure("import", in)
 	c.Start(t, 0)
-	c.WaitReady(t, 0, patience)
+	c.WaitReady(t, 0, minWaitTimeout)
 	exported = measure("export", out)
 	want, err := os.ReadFile(in)
 	noError(t, err)

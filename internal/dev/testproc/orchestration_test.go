@@ -73,12 +73,12 @@ func TestOrchestrationCrashes(t *testing.T) {
 		sims[i] = NewSim(t, fmt.Sprintf("edge-%d", i), protocol,
 			"--latency", "5ms", "--time-to-running", "200ms", "--journal-size", "2000000")
 	}
-	c := NewOrchestration(t, 3, sims, crashSettings...)
+	c := NewClusterWithSims(t, 3, sims, crashSettings...)
 	mustPut(t, c, c.Nodes[0], "shop")
 
 	ctx, cancel := context.WithTimeout(t.Context(), duration)
 	defer cancel()
-	latest, cease := context.WithTimeout(t.Context(), duration+patience)
+	latest, cease := context.WithTimeout(t.Context(), duration+minWaitTimeout)
 	defer cease()
 	clients := make([]*orchestrator, orchestrators)
 	var running sync.WaitGroup
@@ -117,7 +117,7 @@ func TestOrchestrationCrashes(t *testing.T) {
 	c.CheckConverged(t, 15*time.Second)
 
 	// Prove that the check can fail.
-	if err := sims[0].Inject(model.DeploymentUnit{ID: "foreign", DeploymentKey: "d-0-0"}); err != nil {
+	if err := sims[0].InjectUnit(model.DeploymentUnit{ID: "foreign", DeploymentKey: "d-0-0"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := checkFleet(c, c.Nodes[0], sims, wanted); err == nil {

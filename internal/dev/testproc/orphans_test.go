@@ -17,7 +17,7 @@ func orphanWorld(t *testing.T, policy string) *strategySuite {
 		sim := NewSim(t, string(protocol)+"-1", protocol, "--time-to-running", "50ms")
 		s.sims, s.byName[sim.Name] = append(s.sims, sim), sim
 	}
-	s.Cluster = NewOrchestration(t, 1, s.sims, "health_check_interval: 500ms", "drift: {interval: 1s, orphan_grace: 0s, orphan_policy: "+policy+"}")
+	s.Cluster = NewClusterWithSims(t, 1, s.sims, "health_check_interval: 500ms", "drift: {interval: 1s, orphan_grace: 0s, orphan_policy: "+policy+"}")
 	mustPut(t, s.Cluster, s.Nodes[0], "shop")
 	return s
 }
@@ -90,7 +90,7 @@ func removal(t *testing.T) {
 	const similar, foreign = "cart-aaaaaaaaaaaaaaa2", "foreign"
 	for _, sim := range s.sims {
 		for _, id := range []string{ours(units, sim.Name), similar, foreign} {
-			if err := sim.Inject(model.DeploymentUnit{ID: id, DeploymentKey: "x", PackageName: "shop", ClassKey: "A"}); err != nil {
+			if err := sim.InjectUnit(model.DeploymentUnit{ID: id, DeploymentKey: "x", PackageName: "shop", ClassKey: "A"}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -115,7 +115,7 @@ func removal(t *testing.T) {
 	}
 	for _, sim := range s.sims {
 		for _, id := range []string{similar, foreign} {
-			if err := sim.Lose(id); err != nil {
+			if err := sim.DropUnit(id); err != nil {
 				t.Error(err)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// patience is how long anything may take on a busy machine, even if a shorter limit was given. A
-// test that requires more speed must measure that itself.
-const patience = time.Minute
+// minWaitTimeout is the minimum timeout of every wait. Shorter limits are raised to it, because the machine may be
+// busy. A test that requires more speed must measure the time itself.
+const minWaitTimeout = time.Minute
 
 // Process is one run of the program.
 type Process struct {
@@ -87,10 +87,11 @@ func (p *Process) Stop(t testing.TB, limit time.Duration) {
 	}
 }
 
-// Wait waits up to limit, or patience, for the process to exit, and returns its exit code.
+// Wait waits for the process to exit, and returns its exit code. It fails the test after limit or minWaitTimeout,
+// whichever is longer.
 func (p *Process) Wait(t testing.TB, limit time.Duration) int {
 	t.Helper()
-	limit = max(limit, patience)
+	limit = max(limit, minWaitTimeout)
 	select {
 	case <-p.done:
 		return p.cmd.ProcessState.ExitCode()
@@ -126,13 +127,12 @@ func tail(path string, limit int) []byte {
 	return content
 }
 
-// waitFor polls until cond returns nil. After limit, or patience, it fails the test with cond's
-// last error. It polls a slow cond less often, so that polling does not slow down the work that it
-// waits for.
+// waitFor polls until cond returns nil. After limit or minWaitTimeout, whichever is longer, it fails the test with
+// cond's last error. It polls a slow cond less often, so that polling does not slow down the work that it waits for.
 func waitFor(t testing.TB, limit time.Duration, what string, cond func() error) {
 	t.Helper()
 	const pace = 20 * time.Millisecond
-	limit = max(limit, patience)
+	limit = max(limit, minWaitTimeout)
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
 	pause := time.NewTimer(pace)

@@ -28,7 +28,7 @@ func readmeCommands(t *testing.T, block int, oldNew ...string) []string {
 // soonSees repeats a line until its output matches a pattern.
 func (n *newcomer) soonSees(line, pattern string) {
 	n.t.Helper()
-	waitFor(n.t, patience, line+" prints "+pattern, func() error {
+	waitFor(n.t, minWaitTimeout, line+" prints "+pattern, func() error {
 		said, err := n.shell.run(n.t.Context(), line)
 		if err == nil && !regexp.MustCompile(pattern).MatchString(said) {
 			err = errors.New(said)

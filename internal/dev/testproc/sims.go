@@ -15,15 +15,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Sim is a simulated cluster: a process whose addresses stay the same across restarts. Process
-// changes with every start, so only the goroutine that starts and stops it may use it. Any
-// goroutine may use the other fields.
+// Sim is a simulated cluster: a process whose addresses stay the same across restarts. The field Process changes with
+// every start, so only the goroutine that starts and stops the simulator may use that field. Any goroutine may use the
+// other fields.
 type Sim struct {
 	*Process
 	Name     string
 	Protocol model.ClusterProtocol
-	// HTTP and GRPC are the addresses for CRM calls. Control is the address of the simulator
-	// itself, which simulated faults do not affect.
+	// HTTP and GRPC are the addresses for CRM calls. Control is the address of the simulator's control API, which
+	// simulated faults do not affect.
 	HTTP, GRPC, Control string
 	// Kubeconfig is a file that gives nodes access to the cluster's Kubernetes, or empty for no
 	// access.
@@ -40,7 +40,7 @@ type SimUnit struct {
 	AcceptedAt time.Time            `json:"accepted_at"`
 }
 
-// SimCall is an entry of a simulator's journal.
+// SimCall is one CRM call in a simulator's call log.
 type SimCall struct {
 	Seq        uint64 `json:"seq"`
 	Name       string `json:"name"`
@@ -103,7 +103,7 @@ func (s *Sim) Units() (units []SimUnit, err error) {
 	return units, err
 }
 
-// Calls returns the journal entries after seq.
+// Calls returns the entries of the simulator's call log after sequence number seq.
 func (s *Sim) Calls(seq uint64) (calls []SimCall, err error) {
 	err = s.control(http.MethodGet, fmt.Sprintf("/sim/calls?since=%d", seq), "", &calls)
 	return calls, err
@@ -114,13 +114,13 @@ func (s *Sim) SetFaults(faults string) error {
 	return s.control(http.MethodPut, "/sim/faults", faults, nil)
 }
 
-// Lose drops a unit behind the control plane's back.
-func (s *Sim) Lose(id string) error {
+// DropUnit drops a unit behind the control plane's back.
+func (s *Sim) DropUnit(id string) error {
 	return s.control(http.MethodDelete, "/sim/units/"+id, "", nil)
 }
 
-// Inject adds a unit behind the control plane's back.
-func (s *Sim) Inject(unit model.DeploymentUnit) error {
+// InjectUnit adds a unit behind the control plane's back.
+func (s *Sim) InjectUnit(unit model.DeploymentUnit) error {
 	body, err := json.Marshal(unit)
 	if err != nil {
 		return err
@@ -174,9 +174,9 @@ func SimsConfig(sims []*Sim, more ...string) string {
 	return config.String()
 }
 
-// NewOrchestration starts nodes that know the clusters, and waits until all are
+// NewClusterWithSims starts nodes that are configured to manage the simulated clusters, and waits until all nodes are
 // ready.
-func NewOrchestration(t testing.TB, nodes int, sims []*Sim, more ...string) *Cluster {
+func NewClusterWithSims(t testing.TB, nodes int, sims []*Sim, more ...string) *Cluster {
 	t.Helper()
 	path := filepath.Join(dataDir(t), "config.yaml")
 	if err := os.WriteFile(path, []byte(SimsConfig(sims, more...)), 0o600); err != nil {

@@ -12,13 +12,13 @@ import (
 func TestSimKeepsItsState(t *testing.T) {
 	t.Parallel()
 	s := NewSim(t, "edge", model.ProtocolHTTP)
-	if err := s.Inject(model.DeploymentUnit{ID: "u1", DeploymentKey: "cart"}); err != nil {
+	if err := s.InjectUnit(model.DeploymentUnit{ID: "u1", DeploymentKey: "cart"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Inject(model.DeploymentUnit{ID: "u2", DeploymentKey: "cart"}); err != nil {
+	if err := s.InjectUnit(model.DeploymentUnit{ID: "u2", DeploymentKey: "cart"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Lose("u2"); err != nil {
+	if err := s.DropUnit("u2"); err != nil {
 		t.Fatal(err)
 	}
 	s.Kill()

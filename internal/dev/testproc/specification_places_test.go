@@ -150,11 +150,11 @@ func (p *places) etcd() {
 	})
 	const user, password, prefix = "oaas-pm", "secure-password", "/oaas/pm"
 	encrypted := func(c *clientv3.Config) {
-		c.DialTimeout = patience
+		c.DialTimeout = minWaitTimeout
 		c.TLS = &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{mine}, MinVersion: tls.VersionTLS13}
 	}
 	client := servers.Client(encrypted)
-	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), minWaitTimeout)
 	defer cancel()
 	for _, step := range []func() error{
 		func() error { _, err := client.UserAdd(ctx, "root", password); return err },
@@ -200,7 +200,7 @@ func (p *places) etcd() {
 		c.Start(p.t, i)
 	}
 	for i := range c.Nodes {
-		c.WaitReady(p.t, i, patience)
+		c.WaitReady(p.t, i, minWaitTimeout)
 	}
 	p.set("E", c.Nodes[0].URL(""), "a node with the file and the variables that the specification has as examples, over an etcd that wants certificates and a password")
 	p.set("E2", c.Nodes[1].URL(""), "another one")

@@ -65,7 +65,7 @@ func newShell(t *testing.T, dir string) *shell {
 	t.Helper()
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
-	s := &shell{client: http.Client{Transport: transport, Timeout: patience}}
+	s := &shell{client: http.Client{Transport: transport, Timeout: minWaitTimeout}}
 	s.own = map[string]func(context.Context, []string) error{"curl": s.curl, "jq": jq, "yq": jq}
 	var err error
 	s.runner, err = interp.New(

@@ -92,7 +92,7 @@ func (r *requirement) check(t *testing.T, typed *shell) {
 		return err
 	}
 	if r.inTime {
-		waitFor(t, patience, r.name, look)
+		waitFor(t, minWaitTimeout, r.name, look)
 	} else if err := look(); err != nil {
 		t.Error(err)
 	}

@@ -79,7 +79,7 @@ func TestRequestIsOneTrace(t *testing.T) {
 		var got []string
 		for _, s := range spans {
 			text := s.Name + " by " + s.Node
-			if to := s.About["oprc.leader"] + s.About["oprc.cluster"]; to != "" {
+			if to := s.Attributes["oprc.leader"] + s.Attributes["oprc.cluster"]; to != "" {
 				text += " to " + to
 			}
 			if s.Name != "crm status" && s.Parent != span {
@@ -94,16 +94,16 @@ func TestRequestIsOneTrace(t *testing.T) {
 		return nil
 	})
 	request, deploys := spans[root], map[string]string{}
-	if request.Name != "PUT /api/v1/deployments/{key}" || request.Node != follower.Name || request.About["oprc.request_id"] != "for-traced" ||
-		request.About["http.response.status_code"] != "201" || answered != "00-"+trace+"-"+request.ID+"-01" {
+	if request.Name != "PUT /api/v1/deployments/{key}" || request.Node != follower.Name || request.Attributes["oprc.request_id"] != "for-traced" ||
+		request.Attributes["http.response.status_code"] != "201" || answered != "00-"+trace+"-"+request.ID+"-01" {
 		t.Errorf("the request's span is %+v, its answer said %q", request, answered)
 	}
 	for _, s := range spans {
-		if s.ID != request.ID && s.Parent != request.ID || s.About["oprc.deployment"] != "traced" || s.Failed {
+		if s.ID != request.ID && s.Parent != request.ID || s.Attributes["oprc.deployment"] != "traced" || s.Failed {
 			t.Errorf("got %+v, want it below the request %s and about its deployment", s, request.ID)
 		}
 		if s.Name == "crm deploy" {
-			deploys[s.About["oprc.cluster"]] = "00-" + trace + "-" + s.ID + "-01"
+			deploys[s.Attributes["oprc.cluster"]] = "00-" + trace + "-" + s.ID + "-01"
 		}
 	}
 	if others := slices.DeleteFunc(collector.Spans(""), func(s testotlp.Span) bool { return s.Trace == trace }); len(others) > 0 {

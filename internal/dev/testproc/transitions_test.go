@@ -107,7 +107,7 @@ func (s *strategySuite) unitGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, u := range units {
-		if err := s.byName[u.Cluster].Lose(u.ID); err != nil {
+		if err := s.byName[u.Cluster].DropUnit(u.ID); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -126,13 +126,13 @@ func (s *strategySuite) unitChanged(t *testing.T) {
 
 func (s *strategySuite) unitUnknown(t *testing.T) {
 	const id = "cart-aaaaaaaaaaaaaaa2"
-	if err := s.byName["http-1"].Inject(model.DeploymentUnit{ID: id, PackageName: "shop", ClassKey: "A"}); err != nil {
+	if err := s.byName["http-1"].InjectUnit(model.DeploymentUnit{ID: id, PackageName: "shop", ClassKey: "A"}); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.told(t, model.EventAboutCluster, "http-1", "OrphanFound"); got != 1 {
 		t.Errorf("got %d events, want one", got)
 	}
-	if err := s.byName["http-1"].Lose(id); err != nil {
+	if err := s.byName["http-1"].DropUnit(id); err != nil {
 		t.Errorf("it was not left alone: %v", err)
 	}
 	s.settled(t)

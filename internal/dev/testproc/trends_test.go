@@ -16,7 +16,7 @@ import (
 // Expected: The others keep theirs, name the missing node, and mark the sums as partial.
 func TestTrendsOfAllNodes(t *testing.T) {
 	t.Parallel()
-	c := NewOrchestration(t, 3, []*Sim{NewSim(t, "edge", model.ProtocolHTTP)})
+	c := NewClusterWithSims(t, 3, []*Sim{NewSim(t, "edge", model.ProtocolHTTP)})
 	leader := c.Leader(t, time.Minute)
 	asked := c.Nodes[(slices.Index(c.Nodes, leader)+1)%3]
 	for i, n := range c.Nodes {

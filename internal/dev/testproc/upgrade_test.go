@@ -113,7 +113,7 @@ func recordedClusters(t *testing.T, record string, access bool, flags ...string)
 			s = NewSim(t, name, cluster.Protocol, flags...)
 		}
 		for _, unit := range cluster.Units {
-			if err := s.Inject(unit); err != nil {
+			if err := s.InjectUnit(unit); err != nil {
 				t.Fatal(err)
 			}
 		}

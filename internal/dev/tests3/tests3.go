@@ -21,21 +21,21 @@ import (
 
 // Server speaks S3 over TLS, and has one empty bucket at first.
 type Server struct {
-	// Config has the settings that reach the bucket.
+	// Config holds the settings with which a client reaches the bucket.
 	Config config.S3
 	addr   string
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// parts counts uploaded parts, asked are all requests without their bodies.
+	// parts counts the uploaded parts. asked holds all requests, without their bodies.
 	parts int
 	asked []*http.Request
-	// answer, if set, may answer a request in place of the store.
+	// answer, if set, may respond to a request in place of the fake S3 store.
 	answer func(http.ResponseWriter, *http.Request) bool
 }
 
-// s3Hosts are names under which the store is reached: its own, and those of other makers.
-// Nobody looks them up, see Connect.
+// s3Hosts are the host names that the server responds to: its own, and those of real S3 providers. They are never
+// resolved; see DialContext.
 var s3Hosts = []string{"s3.test", "storage.googleapis.com"}
 
 // Start runs a server until the test ends.
@@ -80,22 +80,23 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// Connect reaches this server whatever address is asked for, so that a test never
-// leaves the machine.
-func (s *Server) Connect(ctx context.Context, _, _ string) (net.Conn, error) {
+// DialContext connects to this server whatever address is given, so that a test never leaves the machine.
+func (s *Server) DialContext(ctx context.Context, _, _ string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", s.addr)
 }
 
-// Answer lets a function answer requests in place of the store. It returns whether it has done so.
-func (s *Server) Answer(answer func(http.ResponseWriter, *http.Request) bool) {
+// Intercept installs a function that sees each request first. If the function returns true, it has responded, and the
+// fake S3 store does not get the request.
+func (s *Server) Intercept(answer func(http.ResponseWriter, *http.Request) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answer = answer
 }
 
-// Refuse refuses requests, as a store does that gives no right to them.
+// Refuse makes the server respond with 403 to the requests for which fail returns true, as if the client lacked the
+// permission.
 func (s *Server) Refuse(fail func(*http.Request) bool) {
-	s.Answer(func(w http.ResponseWriter, r *http.Request) bool {
+	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		if !fail(r) {
 			return false
 		}
@@ -104,7 +105,7 @@ func (s *Server) Refuse(fail func(*http.Request) bool) {
 	})
 }
 
-// Requests returns the requests with a method that have arrived so far.
+// Requests returns the requests with the given HTTP method that have arrived so far.
 func (s *Server) Requests(method string) (list []*http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -49,7 +49,7 @@ func serveTLS(t *testing.T, ca *testtls.CA, handler http.HandlerFunc) string {
 // namespace returns access to an API server, with the token "own".
 func namespace(t *testing.T, handler http.HandlerFunc) *kube.Namespace {
 	ca, file := testtls.NewCA(t), t.TempDir()+"/kubeconfig"
-	noError(t, sim.WriteKubeconfig(file, sim.KubeAccess{Name: "oaas", Server: serveTLS(t, ca, handler), Auth: sim.Auth{Token: "own"}, Authorities: []byte(ca.PEM())}))
+	noError(t, sim.WriteKubeconfig(file, sim.KubeAccess{Name: "oaas", Server: serveTLS(t, ca, handler), Auth: sim.Auth{Token: "own"}, CACertificates: []byte(ca.PEM())}))
 	n, err := kube.Open(kube.Config{Kubeconfig: file, NoProxy: true})
 	noError(t, err)
 	t.Cleanup(n.Close)
@@ -95,7 +95,7 @@ func TestTrust(t *testing.T) {
 	connects := func(when string, want bool) {
 		t.Helper()
 		response, err := (&http.Client{Transport: trust.transport(server)}).Get(server)
-		if trust.doubtTime(err); (err == nil && response.Body.Close() == nil) != want {
+		if trust.discardWrongTime(err); (err == nil && response.Body.Close() == nil) != want {
 			t.Errorf("%s: got %v, want a connection: %v", when, err, want)
 		}
 	}
@@ -131,7 +131,7 @@ func TestCache(t *testing.T) {
 		defer stop()
 		began := time.Now()
 		running.Go(func() {
-			c.run(ctx, func(context.Context) (found kube.Survey, err error) {
+			c.run(ctx, func(context.Context) (found kube.NamespaceSummary, err error) {
 				if time.Since(began) < 3*time.Hour {
 					found.Modules = []string{id}
 				} else if time.Since(began) < 6*time.Hour {
@@ -165,7 +165,7 @@ func TestAwait(t *testing.T) {
 	statuses <- http.StatusOK
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-statuses) }))
 	defer server.Close()
-	if err := Await(t.Context(), server.URL, quiet); err != nil || len(statuses) > 0 {
+	if err := WaitForModule(t.Context(), server.URL, quiet); err != nil || len(statuses) > 0 {
 		t.Errorf("got %v, with %d answers left", err, len(statuses))
 	}
 }
@@ -177,7 +177,9 @@ func runCache(t *testing.T, dir, named string, download downloader) *cache {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() {
-		c.run(t.Context(), func(context.Context) (kube.Survey, error) { return kube.Survey{Modules: []string{named}}, nil })
+		c.run(t.Context(), func(context.Context) (kube.NamespaceSummary, error) {
+			return kube.NamespaceSummary{Modules: []string{named}}, nil
+		})
 	})
 	return c
 }

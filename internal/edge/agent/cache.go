@@ -23,18 +23,20 @@ import (
 )
 
 const (
-	// surveyInterval is how often the cache reads which modules the Deployments name.
+	// surveyInterval is how often the cache reads which modules the site's Deployments refer to.
 	surveyInterval = time.Minute
-	// keepUnused is how long a module stays after it was last named or asked for. A new module comes before its
-	// Deployment, and a rollback may need the old one.
+	// keepUnused is how long a module stays in the cache after a Deployment last referred to it or the leader last
+	// asked for it. A new module arrives before its Deployment exists, and a rollback may need the old module.
 	keepUnused = time.Hour
 	// keepUnusedIfFull replaces keepUnused while the disk has no room for a module.
 	keepUnusedIfFull = 2 * surveyInterval
-	// patienceForAsker ends a download that no Deployment names. The leader asks every half minute while it wants one.
-	patienceForAsker = 2 * time.Minute
-	// verifyInterval is how often the named modules are hashed. A damaged one can be fetched only while online.
+	// abandonDownloadAfter is how long a download goes on after the leader's last request for the module, if no
+	// Deployment refers to the module. The leader asks every half minute for as long as it needs a module.
+	abandonDownloadAfter = 2 * time.Minute
+	// verifyInterval is how often the modules in use are hashed to detect damage. Damage must be found early, because a
+	// module can be fetched again only while the site is online.
 	verifyInterval = 24 * time.Hour
-	// partSuffix ends the name of a file that holds the beginning of a module.
+	// partSuffix is the file name suffix of a partly downloaded module.
 	partSuffix = ".part"
 )
 
@@ -51,7 +53,8 @@ type cache struct {
 
 	// mu guards the maps, whose keys are the ids of modules.
 	mu sync.Mutex
-	// used says when a module was last named or asked for. missing has the modules that are to be fetched.
+	// used says when a module was last referred to by a Deployment, or requested. missing holds the modules that still
+	// have to be fetched.
 	used    map[string]time.Time
 	missing map[string]tunnel.Module
 }
@@ -62,12 +65,13 @@ func openCache(dir string, download downloader, logger *slog.Logger) (*cache, er
 		return nil, fmt.Errorf("create the cache of modules: %w", err)
 	}
 	return &cache{
-		dir: dir, folder: modules.At(dir), download: download, logger: logger, wake: make(chan struct{}, 1),
+		dir: dir, folder: modules.NewFolder(dir), download: download, logger: logger, wake: make(chan struct{}, 1),
 		used: map[string]time.Time{}, missing: map[string]tunnel.Module{},
 	}, nil
 }
 
-// want reports whether the cache has an intact copy of a module. If not, it has the module fetched.
+// want marks a module as used, and reports whether the cache has an intact copy. If not, it schedules a download, and
+// returns the download's state.
 func (c *cache) want(id string) (state tunnel.Module, whole bool) {
 	whole = c.folder.Has(id)
 	c.mu.Lock()
@@ -81,7 +85,8 @@ func (c *cache) want(id string) (state tunnel.Module, whole bool) {
 	return state, whole
 }
 
-// ServeHTTP serves the modules that the cache has. Any pod may ask, so a request can't bring a new one to the site.
+// ServeHTTP serves the modules that are in the cache. Any pod may call it, so a request never triggers the download of
+// a module that the site has not had before.
 func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id := strings.TrimPrefix(r.URL.Path, tunnel.CachePath)
 	file, _, err := c.folder.Open(id)
@@ -98,7 +103,7 @@ func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // run fetches the missing and the damaged modules, one at a time, and removes the unused ones.
-func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Survey, error)) {
+func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.NamespaceSummary, error)) {
 	var verified time.Time
 	for retries, keep := 0, keepUnused; ctx.Err() == nil; {
 		found, err := survey(ctx)
@@ -126,7 +131,8 @@ func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Surv
 	}
 }
 
-// wantAll wants the modules that have no file. With verify, it also wants those whose file is damaged.
+// wantAll schedules a download for each of the modules that has no file. With verify, it also does so for each module
+// whose file is damaged.
 func (c *cache) wantAll(ids []string, verify bool) {
 	sizes, _ := c.folder.Sizes() // after an error, each module is checked
 	for _, id := range ids {
@@ -136,7 +142,8 @@ func (c *cache) wantAll(ids []string, verify bool) {
 	}
 }
 
-// keepOnly removes the files and the downloads that are not named, and were unused for longer than keep.
+// keepOnly removes the files and pending downloads of the modules that are not in named, and have been unused for
+// longer than keep.
 func (c *cache) keepOnly(named []string, keep time.Duration) {
 	files, _ := os.ReadDir(c.dir) // the next survey tries again
 	c.mu.Lock()
@@ -160,7 +167,7 @@ func (c *cache) keepOnly(named []string, keep time.Duration) {
 	}
 }
 
-// fetchMissing tries each missing module once, and returns the errors.
+// fetchMissing tries once to download each missing module, and returns the errors.
 func (c *cache) fetchMissing(ctx context.Context, named []string) (failures error) {
 	c.mu.Lock()
 	ids := slices.Collect(maps.Keys(c.missing))
@@ -169,7 +176,7 @@ func (c *cache) fetchMissing(ctx context.Context, named []string) (failures erro
 		isWanted := func() bool {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			return slices.Contains(named, id) || time.Since(c.used[id]) < patienceForAsker
+			return slices.Contains(named, id) || time.Since(c.used[id]) < abandonDownloadAfter
 		}
 		switch err := c.fetch(ctx, id, isWanted); {
 		case err == nil:
@@ -195,7 +202,7 @@ func (c *cache) note(id string, state tunnel.Module) {
 	c.missing[id] = state
 }
 
-// fetch completes the file with the beginning of a module, and stores it if its hash is right.
+// fetch downloads a module, resuming from its partial file, and stores it if its hash is right.
 func (c *cache) fetch(ctx context.Context, id string, isWanted func() bool) error {
 	if c.folder.Has(id) {
 		return nil

@@ -23,7 +23,8 @@ var (
 	errNoModule = errors.New("the control plane answers with status 404")
 )
 
-// download is the agent's downloader. It has a connection of its own, so that it holds up nothing in the tunnel.
+// download implements downloader. It uses a connection of its own, so that it does not delay the requests in the
+// tunnel.
 func (a *agent) download(ctx context.Context, id string, part *os.File, progress func(percent int)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -70,8 +71,8 @@ func (a *agent) download(ctx context.Context, id string, part *os.File, progress
 	return err
 }
 
-// Await returns when an agent serves the module at a URL, or when ctx ends.
-func Await(ctx context.Context, url string, logger *slog.Logger) error {
+// WaitForModule returns when an agent serves the module at a URL, or when ctx ends.
+func WaitForModule(ctx context.Context, url string, logger *slog.Logger) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodHead, url, http.NoBody)
 	if err != nil {
 		return err

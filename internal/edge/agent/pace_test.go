@@ -68,13 +68,13 @@ func (u *uplink) connect(t *testing.T, running *sync.WaitGroup) tunnel.Site {
 		socket, _ := tunnel.Accept(u, tunnel.AgentProtocol, r.Header.Get("Sec-WebSocket-Key"))
 		sockets <- socket
 	}))
-	cfg := Config{Servers: []string{node}, Kubernetes: kubernetes, Dir: t.TempDir(), Modules: modules, Logger: quiet, Dial: network.DialContext}
+	cfg := Config{Servers: []string{node}, Kubernetes: kubernetes, Dir: t.TempDir(), ModuleListener: modules, Logger: quiet, Dial: network.DialContext}
 	running.Go(func() { _ = Run(t.Context(), cfg) })
 	t.Cleanup(func() {
 		running.Wait()
 		wait.For(context.Background(), time.Minute) // the line empties
 	})
-	return tunnel.Site{Cluster: "shop", Through: tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return <-sockets, nil })}
+	return tunnel.Site{Cluster: "shop", Transport: tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return <-sockets, nil })}
 }
 
 // Fault: admins read three long logs.
@@ -96,7 +96,7 @@ func TestLongLogsLeaveRoom(t *testing.T) {
 			}
 			for range 10 {
 				asked := time.Now()
-				noError(t, site.Ask(t.Context(), http.MethodGet, tunnel.PingPath, nil, nil))
+				noError(t, site.DoJSON(t.Context(), http.MethodGet, tunnel.PingPath, nil, nil))
 				if took := time.Since(asked); took > time.Second {
 					t.Fatalf("at %d bytes a second, a ping took %s", rate, took)
 				}

@@ -69,12 +69,12 @@ func runUntilPanic(t *testing.T, at string) {
 			return
 		}
 		// These fail, and the agent logs why.
-		_ = site.Ask(ctx, http.MethodPut, tunnel.TrustPath, "no object", nil)
-		_ = site.Ask(ctx, http.MethodPost, tunnel.CRMStream, nil, nil)
+		_ = site.DoJSON(ctx, http.MethodPut, tunnel.TrustPath, "no object", nil)
+		_ = site.DoJSON(ctx, http.MethodPost, tunnel.CRMStreamPath, nil, nil)
 		if response, err := http.Head("http://" + listener.Addr().String()); err == nil {
 			_ = response.Body.Close()
 		}
-		if site.Ask(ctx, http.MethodPut, tunnel.ModulesPath+modules.IDOf(nil), nil, nil) == nil && at != "cannot fetch a module" {
+		if site.DoJSON(ctx, http.MethodPut, tunnel.ModulesPath+modules.IDOf(nil), nil, nil) == nil && at != "cannot fetch a module" {
 			fmt.Println(goesOn)
 			stop()
 		}
@@ -82,7 +82,7 @@ func runUntilPanic(t *testing.T, at string) {
 	}))
 	// Only Run is left on this goroutine: a deferred wait of the test would hide a panic too.
 	err = Run(ctx, Config{
-		Cluster: "edge", Servers: []string{node.URL}, CRM: "127.0.0.1:0", Dir: t.TempDir(), Modules: panicking{listener, at},
+		Cluster: "edge", Servers: []string{node.URL}, CRMAddr: "127.0.0.1:0", Dir: t.TempDir(), ModuleListener: panicking{listener, at},
 		Kubernetes: namespace(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = fmt.Fprint(w, `{"kind":"DeploymentList","items":[]}`)
@@ -107,7 +107,7 @@ func acceptAgent(ctx context.Context, w http.ResponseWriter, r *http.Request) (t
 		return tunnel.Site{}, err
 	}
 	client, err := tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return conn, nil }).NewClientConn(ctx, "http", "agent:80")
-	return tunnel.Site{Cluster: "edge", Through: client}, err
+	return tunnel.Site{Cluster: "edge", Transport: client}, err
 }
 
 // panicking is a listener that panics at atAccept, or whose connections do at atRead.

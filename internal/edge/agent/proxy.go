@@ -14,15 +14,15 @@ import (
 	"net/url"
 )
 
-// The agent sends CONNECT itself. The WebSocket library panics at a status line without a phrase, and its errors
-// don't say that a proxy has answered.
+// The agent sends the CONNECT request to an HTTP proxy itself. The WebSocket library could do that, but it panics on a
+// status line without a reason phrase, and its errors don't say that the response came from a proxy.
 
-// maxProxyAnswer limits the header of a proxy's answer.
+// maxProxyAnswer limits the size of the header of a proxy's response.
 const maxProxyAnswer = 16 << 10
 
 var proxyPorts = map[string]string{"http": "80", "https": "443"}
 
-// useProxy makes a transport reach a server through the proxy that choose names for it, if there is one.
+// useProxy makes a transport connect to server through the proxy that choose returns, if there is one.
 func useProxy(t *http.Transport, server string, choose func(*http.Request) (*url.URL, error)) {
 	target, err := url.Parse(server)
 	if err != nil {
@@ -65,7 +65,8 @@ func connectThrough(ctx context.Context, conn net.Conn, user *url.Userinfo, addr
 	if err := request.Write(conn); err != nil {
 		return err
 	}
-	// The server sends nothing before the client does, so the buffer takes none of its bytes.
+	// The target server sends nothing before the client does, so the buffered reader can't swallow any of the server's
+	// bytes.
 	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProxyAnswer)), request) //nolint:bodyclose // the body is the connection
 	switch {
 	case ctx.Err() != nil:

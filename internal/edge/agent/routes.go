@@ -17,12 +17,14 @@ import (
 )
 
 const (
-	// crmTimeout is shorter than a probe's timeout, so that the node learns which part has failed.
+	// crmTimeout limits the dial to the CRM. It is shorter than the timeout of the leader's health probe, so that the
+	// leader learns that the CRM has failed, and not the agent.
 	crmTimeout    = 3 * time.Second
 	maxTrustBytes = 1 << 20
 )
 
-// routes returns all that the control plane can do at the site. No request names an address.
+// routes returns the handler for everything that the control plane can do at the site. No request can choose the
+// address that the agent connects to.
 func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	kubernetes = http.StripPrefix(tunnel.KubernetesPath, kubernetes)
 	mux := http.NewServeMux()
@@ -35,8 +37,8 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	mux.HandleFunc("GET "+tunnel.VitalsPath, func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(a.vitals(r.Context(), at)) // the node asks again
 	})
-	mux.HandleFunc("POST "+tunnel.CRMStream, a.handleCRM)
-	mux.HandleFunc("POST "+tunnel.UpgradeStream, func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST "+tunnel.CRMStreamPath, a.handleCRM)
+	mux.HandleFunc("POST "+tunnel.UpgradeStreamPath, func(w http.ResponseWriter, r *http.Request) {
 		near, far := net.Pipe()
 		var serving sync.WaitGroup
 		defer serving.Wait()
@@ -61,7 +63,8 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	})
 }
 
-// vitals gathers the figures of the site. The disk of an agent outside a pod is not the site's.
+// vitals gathers the site's disk usage, evictions and images. It includes the agent's own disk only if the agent runs
+// in a pod, because that disk is otherwise not part of the site.
 func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
 	if at.image.Image == "" {
 		return tunnel.Vitals{}
@@ -75,10 +78,11 @@ func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
 	return vitals
 }
 
-// guardImage keeps an image out of the data grids until its upgrade is confirmed.
+// guardImage returns the image that guards should run. That is the agent's own image, but the previous one until the
+// agent's upgrade is confirmed, so that no data grid gets an unconfirmed image.
 func (a *agent) guardImage(ctx context.Context, at place) tunnel.GuardImage {
 	if at.formerGuard != nil && !a.isConfirmed.Load() {
-		if found, err := a.Kubernetes.Survey(ctx); err != nil || found.FormerGuard != nil || found.Image.Image != at.image.Image {
+		if found, err := a.Kubernetes.Summarize(ctx); err != nil || found.FormerGuard != nil || found.Image.Image != at.image.Image {
 			return *at.formerGuard
 		}
 		a.isConfirmed.Store(true)
@@ -86,7 +90,8 @@ func (a *agent) guardImage(ctx context.Context, at place) tunnel.GuardImage {
 	return at.image
 }
 
-// logPanic reports the panic of a request, which the tunnel's server would end in silence.
+// logPanic logs a panic in a request handler, and aborts the request. The tunnel's HTTP server would otherwise swallow
+// the panic without a log line.
 func (a *agent) logPanic(r *http.Request, cause any) {
 	if cause == nil {
 		return
@@ -114,16 +119,16 @@ func (a *agent) handleCRM(w http.ResponseWriter, r *http.Request) {
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: crmTimeout}).DialContext
 	}
-	conn, err := dial(r.Context(), "tcp", a.CRM)
+	conn, err := dial(r.Context(), "tcp", a.CRMAddr)
 	if err != nil {
-		a.Logger.Warn("cannot reach the CRM; is --crm-url right?", "addr", a.CRM, "err", err)
+		a.Logger.Warn("cannot reach the CRM; is --crm-url right?", "addr", a.CRMAddr, "err", err)
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}
 	splice(w, r, conn)
 }
 
-// splice joins the two bodies of a request with a connection, until either side ends.
+// splice copies the request body to conn, and conn to the response body, until either side ends.
 func splice(w http.ResponseWriter, r *http.Request, conn net.Conn) {
 	defer context.AfterFunc(r.Context(), func() { _ = conn.Close() })()
 	var sending sync.WaitGroup
@@ -134,5 +139,5 @@ func splice(w http.ResponseWriter, r *http.Request, conn net.Conn) {
 		defer conn.Close()
 		_, _ = io.Copy(conn, r.Body) // the protocols inside notice an early end
 	})
-	_ = tunnel.Stream(w, conn)
+	_ = tunnel.StreamResponse(w, conn)
 }

@@ -50,15 +50,15 @@ func TestRunOutlivesItsRequests(t *testing.T) {
 		defer stop()
 		began, ended := time.Now(), make(chan error)
 		go func() {
-			ended <- Run(ctx, Config{Servers: []string{node}, Dir: t.TempDir(), Kubernetes: namespace, Modules: modules, Dial: network.DialContext, Logger: logger})
+			ended <- Run(ctx, Config{Servers: []string{node}, Dir: t.TempDir(), Kubernetes: namespace, ModuleListener: modules, Dial: network.DialContext, Logger: logger})
 		}()
 
 		first := <-sites
-		time.AfterFunc(time.Second, func() { _ = first.Through.(*http.ClientConn).Close() })
-		if first.Ask(ctx, http.MethodPut, tunnel.TrustPath, "no object", nil) == nil {
+		time.AfterFunc(time.Second, func() { _ = first.Transport.(*http.ClientConn).Close() })
+		if first.DoJSON(ctx, http.MethodPut, tunnel.TrustPath, "no object", nil) == nil {
 			t.Error("the request has succeeded")
 		}
-		noError(t, (<-sites).Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil))
+		noError(t, (<-sites).DoJSON(ctx, http.MethodGet, tunnel.PingPath, nil, nil))
 		if got := time.Since(began); got > time.Minute {
 			t.Errorf("the site was offline for %s", got)
 		}

@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A new token arrives through the tunnel that the old one has opened. A wrong one must not close that way for good.
+// This file handles token rotation. A new token arrives through the tunnel that the old token has opened. If the new
+// token is wrong, the agent falls back to the old one, so that the site is not locked out for good.
 
 // tokenInterval is the time between two reads of the token's file.
 const tokenInterval = 2 * time.Second
@@ -38,13 +39,14 @@ func (a *agent) workingToken() string {
 
 const lastTokenFile = "last-token"
 
-// LastToken returns the token that an agent has kept in its folder, or "".
+// LastToken returns the last working token that an agent has saved in dir, or "".
 func LastToken(dir string) string {
 	kept, _ := os.ReadFile(filepath.Join(dir, lastTokenFile)) // a new agent has none
 	return string(kept)
 }
 
-// withFallback dials with the given token, and then with the last one that worked.
+// withFallback dials with the token from the agent's Secret. If the node rejects that token, it dials again with the
+// last token that worked.
 func (a *agent) withFallback(dial func(token string) (*tunnel.Socket, error)) (*tunnel.Socket, string, error) {
 	token := a.givenToken()
 	conn, err := dial(token)
@@ -56,7 +58,7 @@ func (a *agent) withFallback(dial func(token string) (*tunnel.Socket, error)) (*
 	return conn, token, err
 }
 
-// keepToken notes that a token has opened a tunnel.
+// keepToken saves a token that has opened a tunnel, in memory and on disk, as the fallback.
 func (a *agent) keepToken(token string) {
 	if former := a.accepted.Swap(&token); former != nil && *former == token {
 		return
@@ -66,8 +68,8 @@ func (a *agent) keepToken(token string) {
 	}
 }
 
-// followToken calls reconnect when the given token is no longer this one, because only a connection ends the old
-// token. It returns then, or when ctx ends.
+// followToken calls reconnect as soon as the agent's Secret holds something other than token, because the old token
+// stays valid until the agent has connected with the new one. It returns after that call, or when ctx ends.
 func (a *agent) followToken(ctx context.Context, token string, reconnect func()) {
 	for a.ReadToken != nil && wait.For(ctx, tokenInterval) {
 		if a.givenToken() != token {

@@ -45,8 +45,8 @@ func openTrust(dir string, given []byte, logger *slog.Logger) *trust {
 	return t
 }
 
-// learn replaces what a node told earlier. A node without authorities, perhaps because it can't read their
-// file, takes none away.
+// learn stores the CA certificates and the time that a node has sent, in place of the earlier ones. If the node sends
+// no certificates, perhaps because it can't read their file, the agent keeps those that it has.
 func (t *trust) learn(told tunnel.Trust) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -60,9 +60,9 @@ func (t *trust) learn(told tunnel.Trust) error {
 	return namedfile.Write(t.file, 0o600, namedfile.Bytes(content))
 }
 
-// doubtTime forgets the learned time if only that makes a certificate look expired. One node with a wrong clock
-// would otherwise lock its agents out for good.
-func (t *trust) doubtTime(failure error) {
+// discardWrongTime forgets the time that a node has sent, if a certificate was rejected as expired although it is valid
+// by the local clock. One node with a wrong clock would otherwise lock its agents out for good.
+func (t *trust) discardWrongTime(failure error) {
 	invalid, is := errors.AsType[x509.CertificateInvalidError](failure)
 	if is && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotBefore) && time.Now().Before(invalid.Cert.NotAfter) {
 		t.mu.Lock()
@@ -82,7 +82,8 @@ func (t *trust) transport(server string) *http.Transport {
 	}
 	roots.AppendCertsFromPEM(t.given)
 	roots.AppendCertsFromPEM([]byte(learned.Authorities))
-	// A site without a battery boots with an old clock, and would take each certificate for not yet valid.
+	// A machine without a clock battery boots with an old time, and would reject each certificate as not yet valid. So
+	// certificates are checked against the later of the local time and the last time that a node has sent.
 	now := func() time.Time { return time.Now().Add(max(0, time.Until(learned.Time))) }
 	transport := &http.Transport{
 		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DisableKeepAlives: true, DisableCompression: true,
@@ -92,9 +93,9 @@ func (t *trust) transport(server string) *http.Transport {
 	return transport
 }
 
-// Try connects to a URL as an agent with these authorities would, but shows no token. It returns nil if a node
-// got the request for a WebSocket.
-func Try(ctx context.Context, server string, authorities []byte) error {
+// CheckReachable connects to a URL as an agent with these CA certificates would, but sends no token. It returns nil if
+// the WebSocket request reached a node.
+func CheckReachable(ctx context.Context, server string, authorities []byte) error {
 	conn, err := tunnel.Dial(ctx, (&trust{given: authorities}).transport(server), server, tunnel.AgentProtocol, nil)
 	if err == nil {
 		return errors.Join(errors.New("the server is not a node: it asks for no token"), conn.Close())

@@ -21,8 +21,8 @@ func CRMAddr(crmURL string) (string, error) {
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")), nil
 }
 
-// CheckServer checks a URL of the control plane, and reports whether it leads to the caller's own machine.
-func CheckServer(server string) (loopback bool, _ error) {
+// ValidateServerURL validates a URL of the control plane, and reports whether it points to the caller's own machine.
+func ValidateServerURL(server string) (loopback bool, _ error) {
 	u, err := url.Parse(server)
 	if err != nil || u.Hostname() == "" || u.User != nil || strings.ContainsAny(server, "?#,") {
 		return false, errors.New("must be a URL such as https://pm.example.com")

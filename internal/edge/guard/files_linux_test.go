@@ -28,7 +28,7 @@ func TestMarksOnRealFiles(t *testing.T) {
 	system, err := fileSystemOf(dir)
 	must(t, err)
 	marked, unmarked := model.UnitDisk{Sync: model.SyncAlways}, model.UnitDisk{Sync: model.SyncPeriodic, Reason: model.ReasonNotMarked}
-	if !system.honoursMarks {
+	if !system.honoursSyncFlag {
 		unmarked.Reason = model.ReasonOtherFileSystem
 		marked = unmarked
 	}
@@ -87,7 +87,7 @@ func TestTableListsAreSynchronous(t *testing.T) {
 		for name, isList := range map[string]bool{
 			"keyspaces/0/v0": true, "keyspaces/1/v0": true, "keyspaces/1/v1": true, "keyspaces/1/tables/1": false, "0.jnl": false, "1.jnl": false,
 		} {
-			if got, want := withFile(write(t, shard+name, "new"), requireMark) == nil, isList && system.honoursMarks; got != want {
+			if got, want := withFile(write(t, shard+name, "new"), requireMark) == nil, isList && system.honoursSyncFlag; got != want {
 				t.Errorf("after the %s container, %s is marked: got %v, want %v", container, name, got, want)
 			}
 		}
@@ -115,7 +115,7 @@ func TestAGuardReports(t *testing.T) {
 	var got tunnel.GuardReport
 	_, err = conn.Write([]byte{0})
 	must(t, errors.Join(err, json.NewDecoder(conn).Decode(&got)))
-	if got.Disk != (model.UnitDisk{Sync: model.SyncPeriodic, ServesObjects: true}) || got.Space.Free == 0 || got.Held == 0 || got.VolumeID == "" {
+	if got.Disk != (model.UnitDisk{Sync: model.SyncPeriodic, ServesObjects: true}) || got.Space.Free == 0 || got.UsedBytes == 0 || got.VolumeID == "" {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -161,18 +161,18 @@ func TestARealDiskFillsUp(t *testing.T) {
 	must(t, syscall.Mount("none", dir, "tmpfs", 0, "size=1m"))
 	grid := exec.CommandContext(t.Context(), "sleep", "60")
 	must(t, grid.Start())
-	w := newRoomWatch(configFor(dir, model.SyncAlways))
+	w := newSpaceWatch(configFor(dir, model.SyncAlways))
 	w.memory, w.find = t.TempDir()+"/memory", func() process { return process{PID: grid.Process.Pid} }
-	low := w.look()
+	low := w.check()
 	if err := os.WriteFile(dir+"/filler", make([]byte, 2<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("fill the disk: got %v", err)
 	}
 	Prepare(t.Context(), w.Config, "")
-	if full := w.look(); low != "" || full != model.FullNow || len(w.restarts) > 0 {
+	if full := w.check(); low != "" || full != model.FullNow || len(w.restarts) > 0 {
 		t.Errorf("got %q on a low disk, %q on a full one, and %d restarts", low, full, len(w.restarts))
 	}
 	must(t, os.Remove(dir+"/filler"))
-	state, end := w.look(), grid.Wait()
+	state, end := w.check(), grid.Wait()
 	if left, _ := os.ReadDir(dir); state != "" || end == nil || len(left) > 0 {
 		t.Errorf("with room: got %q and the files %v, and the process ended with %v", state, left, end)
 	}

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// lowBytes is the free space below which a write is tried. A file system refuses writes before its counters reach 0.
+	// lowBytes is the free space below which the guard makes a test write to see whether the volume is full. A file
+	// system refuses writes before its free space reaches 0.
 	lowBytes = 64 << 20
-	// trialBytes is the size of that write, and trialName the name of its file.
+	// trialBytes is the size of the test write, and trialName is the name of its file.
 	trialBytes, trialName = 64 << 10, ".oprc-pm-trial"
 )
 
@@ -23,8 +24,9 @@ const (
 type fileSystem struct {
 	model.DiskSpace
 	freeForRoot int64
-	// honoursMarks means that it is known to sync each write to a marked file, and to pass the mark on to new files.
-	honoursMarks bool
+	// honoursSyncFlag means that the file system is known to sync each write to a file with the sync flag (chattr +S),
+	// and to let new files inherit the flag from their folder.
+	honoursSyncFlag bool
 }
 
 // SpaceOf returns the space of the file system that holds a folder.
@@ -38,8 +40,8 @@ func isLow(dir string) bool {
 	return err == nil && system.Free < lowBytes
 }
 
-// isFullFor reports whether a user's small write would fail for lack of room. The guard may run as another user than
-// the data grid, and only root can write to the reserve of ext4.
+// isFullFor reports whether a small write by the given user would fail for lack of space. The guard may run as a
+// different user than the data grid, and only root can write to the reserved blocks of ext4.
 func isFullFor(dir string, user int) bool {
 	system, err := fileSystemOf(dir)
 	switch {

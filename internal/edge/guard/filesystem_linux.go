@@ -19,13 +19,14 @@ func fileSystemOf(dir string) (fileSystem, error) {
 		return fileSystem{}, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
 	return fileSystem{
-		DiskSpace:    model.DiskSpace{Used: int64(s.Blocks-s.Bfree) * s.Frsize, Free: int64(s.Bavail) * s.Frsize},
-		freeForRoot:  int64(s.Bfree) * s.Frsize,
-		honoursMarks: s.Type == unix.EXT4_SUPER_MAGIC || s.Type == unix.XFS_SUPER_MAGIC,
+		DiskSpace:       model.DiskSpace{Used: int64(s.Blocks-s.Bfree) * s.Frsize, Free: int64(s.Bavail) * s.Frsize},
+		freeForRoot:     int64(s.Bfree) * s.Frsize,
+		honoursSyncFlag: s.Type == unix.EXT4_SUPER_MAGIC || s.Type == unix.XFS_SUPER_MAGIC,
 	}, nil
 }
 
-// mark sets or clears the flag. It syncs a file that changes, because the flag covers only later writes.
+// mark sets or clears the sync flag of a file. If the flag changes, mark also syncs the file, because the flag covers
+// only later writes.
 func mark(f *os.File, synchronous bool) error {
 	flags, err := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS)
 	if err == nil && (flags&syncFlag != 0) == synchronous {

@@ -1,9 +1,9 @@
-// Package guard runs in the pod of a data grid on a volume, and protects the writes that the data grid has
-// acknowledged. Prepare is its init container, and Run is its side container, which also serves the objects.
-// DESIGN.md has the reasons.
+// Package guard runs in the pod of a data grid that has a volume, and protects the writes that the data grid has
+// acknowledged. Prepare is the pod's init container. Run is its sidecar, which also serves the objects. DESIGN.md has
+// the reasons.
 //
-// A guard must never cost availability, so it logs its errors and goes on. It needs no capability, no uplink and no
-// access to Kubernetes.
+// A guard must never make the data grid unavailable, so it logs its errors and goes on. It needs no Linux capability,
+// no connection to the control plane, and no access to Kubernetes.
 package guard
 
 import (
@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// syncInterval is the time between two looks at the journals, and roomInterval between two at the free space.
-	syncInterval, roomInterval = time.Second, 500 * time.Millisecond
-	// askTimeout is how long a caller may take to ask and to read the report.
+	// syncInterval is how often the data grid's journal files are checked and synced. spaceInterval is how often the
+	// free space is checked.
+	syncInterval, spaceInterval = time.Second, 500 * time.Millisecond
+	// askTimeout is how long a caller may take to send its request and to read the report.
 	askTimeout = 10 * time.Second
 )
 
@@ -33,19 +34,21 @@ type Config struct {
 	Dir    string
 	Sync   model.VolumeSync
 	Logger *slog.Logger
-	// Worker is the command line that runs Work, with WorkerEnviron. Its standard input is the listener.
-	Worker, WorkerEnviron []string
-	// Probe returns when the data grid replies or refuses the connection, or when its context ends.
+	// WorkerCommand is the command line of the child process that calls RunWorker, and WorkerEnviron is its
+	// environment. The child gets its listening socket as standard input.
+	WorkerCommand, WorkerEnviron []string
+	// Probe calls the data grid. It returns when the data grid replies or refuses the connection, or when the context
+	// ends.
 	Probe func(context.Context)
 }
 
-// Run watches the volume, and reports on addr, until ctx ends.
+// Run watches the volume, and serves reports about it on addr, until ctx ends.
 func Run(ctx context.Context, cfg Config, addr string) {
 	var disk atomic.Pointer[model.UnitDisk]
 	var full atomic.Pointer[model.Fullness]
 	var loops sync.WaitGroup
-	// A slow sync must not delay the look at the free space, so each has a loop of its own.
-	// Waking costs more than looking, so the loops keep in step.
+	// A slow sync must not delay the check of the free space, so each has its own loop. Waking the process costs more
+	// than a check does, so all loops align their ticks to the same start time.
 	start := time.Now()
 	every := func(interval time.Duration, look func()) {
 		look()
@@ -55,8 +58,8 @@ func Run(ctx context.Context, cfg Config, addr string) {
 			}
 		})
 	}
-	room := newRoomWatch(cfg)
-	every(roomInterval, func() { full.Store(new(room.look())) })
+	room := newSpaceWatch(cfg)
+	every(spaceInterval, func() { full.Store(new(room.check())) })
 	every(syncInterval, func() {
 		now := syncJournals(cfg)
 		if before := disk.Swap(&now); before == nil || *before != now {
@@ -65,7 +68,7 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	})
 	var hangs atomic.Bool
 	hang := hangWatch{Config: cfg}
-	loops.Go(func() { every(probeInterval, func() { hangs.Store(hang.look(ctx)) }) })
+	loops.Go(func() { every(probeInterval, func() { hangs.Store(hang.check(ctx)) }) })
 	id, err := identify(cfg.Dir)
 	if err != nil {
 		cfg.Logger.Warn("cannot give the volume an id, so its loss may go unnoticed", "err", err)
@@ -78,14 +81,15 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	loops.Wait()
 }
 
-// answer reports what the watch has found, and serves objects, until ctx ends.
+// answer serves the guard's reports and the data grid's objects on addr, until ctx ends. watched returns the current
+// findings about the volume.
 func answer(ctx context.Context, cfg Config, addr string, watched func() tunnel.GuardReport) {
 	objects := &worker{Config: cfg}
 	defer objects.waiting.Wait()
 	report := func() tunnel.GuardReport {
 		r := watched()
-		r.Held, r.Disk.ServesObjects, r.KnowsMarks = heldBytes(cfg.Dir), mayRead(cfg.Dir), true
-		r.KnowsChanges, r.Written = true, written(cfg.Dir)
+		r.UsedBytes, r.Disk.ServesObjects, r.KnowsMarks = allocatedBytes(cfg.Dir), mayRead(cfg.Dir), true
+		r.KnowsChanges, r.WriteFingerprint = true, writeFingerprint(cfg.Dir)
 		r.Space, _ = SpaceOf(cfg.Dir) // zero means unknown
 		return r
 	}

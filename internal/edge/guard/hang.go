@@ -8,25 +8,27 @@ import (
 )
 
 const (
-	// probeInterval is also how long a probe waits. So one is always open while the data grid is silent, and its first
-	// answer ends the report at once.
+	// probeInterval is the time between two probes of the data grid, and also the timeout of a probe. So a probe is
+	// always pending while the data grid is silent, and the first response clears the reported hang at once.
 	probeInterval = 10 * time.Second
 	hangProbes    = 6
 )
 
-// hangWatch notices a data grid that runs and does nothing. It restarts none, because a slow disk looks the same.
+// hangWatch detects a data grid that runs but does not respond. It never restarts the data grid, because a slow disk
+// looks the same.
 type hangWatch struct {
 	Config
 	unanswered int
 }
 
-// look makes one probe, and reports whether the data grid hangs.
-func (w *hangWatch) look(ctx context.Context) bool {
+// check makes one probe, and reports whether the data grid hangs.
+func (w *hangWatch) check(ctx context.Context) bool {
 	probing, cancel := context.WithTimeout(ctx, probeInterval)
 	defer cancel()
 	began, before := time.Now(), journalTimes(w.Dir)
 	w.Probe(probing)
-	// A data grid with one thread can be too busy with calls to answer. One that refuses the connection has yet to start.
+	// A write to a journal also counts as a sign of life, because a data grid with one thread can be too busy with
+	// calls to answer the probe. A refused connection is no hang either: the data grid has not started yet.
 	if time.Since(began) < probeInterval-time.Second || !slices.Equal(before, journalTimes(w.Dir)) {
 		w.unanswered = 0
 		return false

@@ -27,7 +27,7 @@ func TestOnlyASilentAndIdleDataGridHangs(t *testing.T) {
 					<-ctx.Done()
 				}
 			}
-			if got := w.look(t.Context()); got != (want[i] == 'H') {
+			if got := w.check(t.Context()); got != (want[i] == 'H') {
 				t.Errorf("after %s: got %t", history[:i+1], got)
 			}
 		}

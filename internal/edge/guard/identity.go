@@ -9,11 +9,13 @@ import (
 	"path/filepath"
 )
 
-// idName is the file with the id of the volume. It goes where the objects go, so a copy of the volume has the same id.
+// idName is the file with the id of the volume. It is stored beside the objects, so a copy of the volume has the same
+// id.
 const idName = ".oprc-pm-volume"
 
-// identify returns the id of a volume, and gives it one if it has none. A claim keeps its name when its disk is lost, so
-// only the id shows that. It is on the disk before anybody learns it, or a power cut would look like such a loss.
+// identify returns the id of a volume, and creates one if the volume has none. A claim keeps its name when its disk is
+// lost, so only a new id reveals the loss. The id is synced to disk before it is returned, because a power cut could
+// otherwise look like such a loss.
 func identify(dir string) (string, error) {
 	path := filepath.Join(dir, idName)
 	id, err := os.ReadFile(path)

@@ -11,7 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// journalSuffix ends the names of the files that take each write first. The data grid syncs its tables itself.
+// journalSuffix is the file name suffix of the data grid's journals (write-ahead logs). Only these need the guard's
+// syncs, because the data grid syncs its table files itself.
 const journalSuffix = ".jnl"
 
 // findJournals returns the journals below a folder, and the first error. It looks no deeper than the folder of a shard.
@@ -34,8 +35,8 @@ func findJournals(dir string) (journals []string, _ error) {
 	return journals, first
 }
 
-// syncJournals syncs the journals, unless Linux syncs each write to them anyway. It returns which of the two holds.
-// It also protects the lists of tables.
+// syncJournals syncs the journals, unless their sync flag makes Linux sync each write anyway. The result says which of
+// the two applies, or why the sync failed. It also calls protectTableLists.
 func syncJournals(cfg Config) model.UnitDisk {
 	journals, failure := findJournals(cfg.Dir)
 	unprotected := protectTableLists(cfg, journals)
@@ -43,7 +44,7 @@ func syncJournals(cfg Config) model.UnitDisk {
 	disk := model.UnitDisk{Sync: model.SyncPeriodic}
 	switch system, _ := fileSystemOf(cfg.Dir); {
 	case cfg.Sync == model.SyncPeriodic:
-	case !system.honoursMarks:
+	case !system.honoursSyncFlag:
 		disk.Reason = model.ReasonOtherFileSystem
 	case failure != nil || !areMarked(cfg.Dir, journals):
 		disk.Reason = model.ReasonNotMarked
@@ -60,7 +61,8 @@ func syncJournals(cfg Config) model.UnitDisk {
 	return disk
 }
 
-// areMarked reports whether all journals are marked, and the folders in which the next ones will be created.
+// areMarked reports whether the sync flag (chattr +S) is set on all journals, and on the folders in which the next
+// journals will be created.
 func areMarked(dir string, journals []string) bool {
 	for _, journal := range journals {
 		err := cmp.Or(withFile(filepath.Dir(journal), requireMark), withFile(journal, requireMark))
@@ -71,19 +73,20 @@ func areMarked(dir string, journals []string) bool {
 	return len(journals) > 0 || withFile(dir, requireMark) == nil
 }
 
-// journalBytes returns the room that the journals take. A record tears where the next block was refused, so any write
-// after it takes more room. The time of the last change would also count the writes that failed.
+// journalBytes returns the disk space that the journals occupy, which shows whether a write has succeeded since the
+// volume was full. A record is torn where the file system refused the next block, so any later write allocates more
+// space. The modification time would not do, because failed writes change it too.
 func journalBytes(dir string) (held int64) {
 	journals, _ := findJournals(dir) // syncJournals reports the error
 	for _, journal := range journals {
-		held += heldBytes(journal)
+		held += allocatedBytes(journal)
 	}
 	return held
 }
 
-// heldBytes returns the room that a file takes, or those below a folder. A new journal is sparse, so its size would
-// say too much.
-func heldBytes(dir string) (held int64) {
+// allocatedBytes returns the disk space that a file occupies, or all files below a folder. It counts blocks, because a
+// new journal is a sparse file whose size overstates its use.
+func allocatedBytes(dir string) (held int64) {
 	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, _ error) error { // it returns no error
 		if info != nil {
 			held += info.Sys().(*syscall.Stat_t).Blocks * 512

@@ -8,7 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ledgerName is the file that says which publications the volume has. It shares the fate of the objects.
+// ledgerName is the file that records which publications the volume has. It is stored beside the objects, so it is lost
+// or copied together with them.
 const ledgerName = ".oprc-pm-published"
 
 // Ledger implements guarded.Source.
@@ -20,7 +21,7 @@ func (s source) Ledger() string {
 // SetLedger implements guarded.Source.
 func (s source) SetLedger(text string) error {
 	cfg, path := Config{Dir: s.dir, Sync: model.SyncPeriodic}, filepath.Join(s.dir, ledgerName)
-	if newRoomWatch(cfg).incident != (incident{}) {
+	if newSpaceWatch(cfg).incident != (incident{}) {
 		return errors.New("the volume has been full, so a restart may delete the newest writes")
 	}
 	if disk := syncJournals(cfg); disk.Sync == "" {

@@ -14,26 +14,28 @@ import (
 )
 
 const (
-	// noteName is the file with the epoch of the volume's changes. It goes back in time with the objects.
+	// noteName is the file that records the epoch and position up to which the volume's changes were collected. It is
+	// stored beside the objects, so an older copy of the volume also has an older position.
 	noteName = ".oprc-pm-position"
-	// noteBlock is the step in which that file grows. It is written in place, so a full disk does not stop the collection.
+	// noteBlock is the step in which the file noteName grows. The file is padded and overwritten in place, so that a
+	// full disk does not stop the collection of changes.
 	noteBlock = 4096
-	// settleTime is longer than the steps of any file system's clock.
+	// settleTime is longer than the timestamp granularity of any file system.
 	settleTime = 2 * time.Second
 )
 
-// Note implements guarded.Source.
-func (s source) Note() string {
+// EpochNote implements guarded.Source.
+func (s source) EpochNote() string {
 	text, _ := os.ReadFile(filepath.Join(s.dir, noteName)) // then a new epoch begins
 	return string(text)
 }
 
-// SetNote implements guarded.Source.
-func (s source) SetNote(text string) error {
+// SetEpochNote implements guarded.Source.
+func (s source) SetEpochNote(text string) error {
 	if disk := syncJournals(Config{Dir: s.dir, Sync: model.SyncPeriodic}); disk.Sync == "" {
 		return errors.New(disk.Message)
 	}
-	former := s.Note()
+	former := s.EpochNote()
 	if strings.TrimSpace(former) == text {
 		return nil
 	}
@@ -49,8 +51,9 @@ func (s source) SetNote(text string) error {
 	return withFile(s.dir, (*os.File).Sync)
 }
 
-// written returns tunnel.GuardReport.Written.
-func written(dir string) string {
+// writeFingerprint returns a hash of the journals' modification times, for tunnel.GuardReport.WriteFingerprint. It
+// returns "" just after a write, and if the volume's changes were never collected.
+func writeFingerprint(dir string) string {
 	if _, err := os.Stat(filepath.Join(dir, noteName)); err != nil {
 		return ""
 	}

@@ -19,16 +19,20 @@ import (
 )
 
 const (
-	// workerIdle is how long a worker keeps its index for the next page of a listing.
+	// workerIdle is how long an idle worker process stays alive. Meanwhile it keeps its index of keys for the next page
+	// of a listing.
 	workerIdle = 30 * time.Second
-	// indexBudget holds the keys of two full journals.
+	// indexBudget limits the memory for the worker's index of keys, in bytes. It is enough for the keys of two full
+	// journals.
 	indexBudget = 96 << 20
-	// snapshotRoom is the free space below which no snapshot waits for an absent node.
-	snapshotRoom = 1 << 30
+	// snapshotMinFreeBytes is the free space below which the guard does not keep a snapshot for a node that has
+	// disconnected. On a small volume, the limit is a quarter of the used space.
+	snapshotMinFreeBytes = 1 << 30
 )
 
-// Work is the worker's process. It serves the objects below dir until it is idle, or ctx ends. memory is what it may use.
-func Work(ctx context.Context, dir string, memory int64, listener net.Listener) {
+// RunWorker is the main function of the worker process. It serves the objects below dir until it is idle, or ctx ends.
+// memory is how many bytes of memory the process may use.
+func RunWorker(ctx context.Context, dir string, memory int64, listener net.Listener) {
 	server := guarded.NewServer(source{shardfiles.NewVolume(dir, int(min(indexBudget, memory/2))), dir})
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -43,17 +47,17 @@ func Work(ctx context.Context, dir string, memory int64, listener net.Listener) 
 			serving.Go(func() { server.Serve(conn) })
 		}
 	})
-	for server.Idle() < workerIdle && wait.For(ctx, workerIdle-server.Idle()) {
+	for server.IdleTime() < workerIdle && wait.For(ctx, workerIdle-server.IdleTime()) {
 	}
 }
 
 // mayRead reports whether the guard may read all shards. Only the data grid's own user may read some of their files.
 func mayRead(dir string) bool {
 	journals, err := findJournals(dir)
-	return !errors.Is(err, fs.ErrPermission) && !slices.ContainsFunc(journals, func(journal string) bool { return fjall.IsPrivate(filepath.Dir(journal)) })
+	return !errors.Is(err, fs.ErrPermission) && !slices.ContainsFunc(journals, func(journal string) bool { return fjall.IsAccessDenied(filepath.Dir(journal)) })
 }
 
-// source is the data grid of the guard's pod.
+// source implements guarded.Source for the data grid in the guard's own pod.
 type source struct {
 	*shardfiles.Volume
 	dir string
@@ -64,8 +68,8 @@ func (source) Open(ctx context.Context, of guarded.Shard) (objects.Shard, error)
 	return kube.OpenLocalShard(ctx, of.Port, kube.Shard{Collection: of.Collection, Partition: of.Partition})
 }
 
-// LacksRoom implements guarded.Source.
-func (s source) LacksRoom() bool {
+// IsLowOnSpace implements guarded.Source.
+func (s source) IsLowOnSpace() bool {
 	space, err := SpaceOf(s.dir)
-	return err == nil && space.Free < min(snapshotRoom, space.Used/4)
+	return err == nil && space.Free < min(snapshotMinFreeBytes, space.Used/4)
 }

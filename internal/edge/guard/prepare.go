@@ -14,16 +14,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// routerPatience limits the wait for the router, because the data grid may reach it in a way that we don't know.
-const routerPatience = 2 * time.Minute
+// routerTimeout limits the wait for the Zenoh router. The wait must end, because the data grid may reach the router in
+// a way that the guard doesn't know.
+const routerTimeout = 2 * time.Minute
 
-// Prepare runs before the data grid starts. It marks the volume's folders and files as synchronous, or clears the marks
-// that model.SyncPeriodic does not need. It then waits for a router among peers, which is the data grid's OPRC_ZENOH_PEERS.
+// Prepare runs before the data grid starts. It sets the sync flag (chattr +S) on the volume's folders and files, or,
+// with model.SyncPeriodic, clears the flag where it is not needed. It then waits until one of the routers in peers
+// accepts a connection. peers is the data grid's OPRC_ZENOH_PEERS.
 func Prepare(ctx context.Context, cfg Config, peers string) {
 	if err := markAll(cfg.Dir, cfg.Sync == model.SyncAlways); err != nil {
 		cfg.Logger.Warn("cannot mark all files; the guard syncs unmarked journals every second", "err", err)
 	}
-	// The data grid may flush as it starts, before the side container has looked. That container reports the errors.
+	// The data grid may flush as it starts, before the sidecar's first check, so protect the lists of tables now.
+	// Errors are ignored here, because the sidecar reports them.
 	journals, _ := findJournals(cfg.Dir)
 	_ = protectTableLists(cfg, journals)
 	if err := awaitRouter(ctx, peers, (&net.Dialer{Timeout: 2 * time.Second}).DialContext); err != nil {
@@ -31,7 +34,8 @@ func Prepare(ctx context.Context, cfg Config, peers string) {
 	}
 }
 
-// markAll tries each folder and file, and returns the first error. New files inherit the mark from their folder.
+// markAll sets or clears the sync flag on every folder and file below dir, and returns the first error. New files
+// inherit the flag from their folder.
 func markAll(dir string, synchronous bool) (first error) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error { // it returns no error
 		if err == nil && (entry.IsDir() || entry.Type().IsRegular()) {
@@ -43,7 +47,8 @@ func markAll(dir string, synchronous bool) (first error) {
 	return first
 }
 
-// withFile opens a file or a folder for reading, which is enough to mark it and to sync it.
+// withFile opens a file or a folder read-only, and calls use with it. Read access is enough to set the sync flag and to
+// sync.
 func withFile(path string, use func(*os.File) error) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -52,10 +57,10 @@ func withFile(path string, use func(*os.File) error) error {
 	return cmp.Or(use(f), f.Close())
 }
 
-// awaitRouter waits until one of the peers takes a connection. A data grid that starts before its router exits, and
-// the backoff of Kubernetes then adds minutes.
+// awaitRouter waits until one of the peers accepts a connection. A data grid exits if it starts before its router, and
+// the restart backoff of Kubernetes then adds minutes.
 func awaitRouter(ctx context.Context, peers string, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, routerPatience)
+	ctx, cancel := context.WithTimeout(ctx, routerTimeout)
 	defer cancel()
 	for {
 		for peer := range strings.SplitSeq(peers, ",") {

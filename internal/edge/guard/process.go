@@ -12,13 +12,15 @@ import (
 // process is one process of the data grid. The zero value means that none runs.
 type process struct {
 	PID, User int
-	// Started counts the clock ticks from the machine's start, so it tells two processes with one PID apart.
+	// Started is the process's start time, in clock ticks since boot. It tells two processes with the same PID apart.
 	Started uint64
 }
 
-// findGrid returns the data grid among the processes of a pod, which proc lists. The container runtime starts it from
-// outside the pod, so it has no parent there. The same holds for the guard, for other containers, which don't mount
-// the volume, and for the commands of kubectl exec, which start later. Without capabilities, we can't read more.
+// findGrid returns the data grid's process among the pod's processes, which the directory proc lists. It picks the
+// oldest process that has no parent in the pod and mounts the volume. The container runtime starts the data grid from
+// outside the pod, so it has no parent there. Neither do the guard (which is skipped), other containers (which don't
+// mount the volume), and commands of kubectl exec (which start later). Without Linux capabilities, the guard can't read
+// more about a process.
 func findGrid(proc, volume string) (oldest process) {
 	entries, _ := os.ReadDir(proc) // then none is found
 	for _, entry := range entries {
@@ -34,7 +36,8 @@ func findGrid(proc, volume string) (oldest process) {
 	return oldest
 }
 
-// readProcess also reports whether the process has no parent, and mounts the volume. See proc_pid_stat(5).
+// readProcess reads a process from its directory in /proc; see proc_pid_stat(5). The second result is true if the
+// process has no parent and mounts the volume.
 func readProcess(dir, volume string) (process, bool) {
 	const parent, started = 1, 19                      // counted from the field after the name, which may hold spaces
 	stat, _ := os.ReadFile(filepath.Join(dir, "stat")) // the process may have ended
@@ -48,5 +51,6 @@ func readProcess(dir, volume string) (process, bool) {
 	return process{User: int(info.Sys().(*syscall.Stat_t).Uid), Started: ticks}, err == nil && bytes.Contains(mounts, []byte(" "+volume+" "))
 }
 
-// kill gives the process no chance to append what it has buffered to a torn journal.
+// kill sends SIGKILL, so that the process has no chance to append its buffered writes to a journal that ends in a torn
+// record.
 func (p process) kill() error { return syscall.Kill(p.PID, syscall.SIGKILL) }

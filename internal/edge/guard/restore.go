@@ -10,10 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// This file has the containers beside the isolated data grid of a restore. The restore compares all objects in the end,
-// and so notices their errors.
+// This file holds the containers that run beside the isolated data grid into which a backup is restored. They don't
+// report errors, because the restore compares all objects at the end, and so notices any failure.
 
-// ServeObjects is Run without the watch. It only protects the lists of tables, so that a restore outlasts a power cut.
+// ServeObjects serves the objects as Run does, but neither syncs the journals nor watches the volume. It only calls
+// protectTableLists, so that a restore survives a power cut.
 func ServeObjects(ctx context.Context, cfg Config, addr string) {
 	var protecting sync.WaitGroup
 	defer protecting.Wait()
@@ -26,8 +27,9 @@ func ServeObjects(ctx context.Context, cfg Config, addr string) {
 	answer(ctx, cfg, addr, func() tunnel.GuardReport { return tunnel.GuardReport{} })
 }
 
-// Unspool runs before the data grid starts. It adds the objects that no call could write to the files of their shards.
-func Unspool(ctx context.Context, cfg Config) {
+// ImportSpooledObjects runs before the data grid starts. A restore spools the objects that it can't write through the
+// data grid's API, and this function adds them directly to the files of their shards.
+func ImportSpooledObjects(ctx context.Context, cfg Config) {
 	journals, _ := findJournals(cfg.Dir)
 	_ = protectTableLists(cfg, journals) // the data grid will flush as it starts
 	for _, journal := range journals {

@@ -13,9 +13,10 @@ import (
 )
 
 // After each flush and compaction, the data grid writes a new list of its tables, keyspaces/N/vM. It syncs the file
-// that names this list, but not the list. If a power cut leaves the list empty, the shard never opens again.
+// that points to this list, but not the list itself. If a power cut leaves the list empty, the shard never opens again.
 
-// protectTableLists makes those lists reach the disk, in the shards that have these journals. It returns the first error.
+// protectTableLists makes the lists of tables durable, in the shards that the given journals belong to. It returns the
+// first error.
 func protectTableLists(cfg Config, journals []string) (first error) {
 	system, _ := fileSystemOf(cfg.Dir) // an unknown one honours no marks
 	var shards []string
@@ -27,7 +28,7 @@ func protectTableLists(cfg Config, journals []string) (first error) {
 		first = cmp.Or(first, unlessGone(err))
 		for _, keyspace := range keyspaces {
 			if keyspace.IsDir() {
-				err := protectKeyspace(filepath.Join(shard, "keyspaces", keyspace.Name()), cfg.Sync, system.honoursMarks)
+				err := protectKeyspace(filepath.Join(shard, "keyspaces", keyspace.Name()), cfg.Sync, system.honoursSyncFlag)
 				first = cmp.Or(first, err)
 			}
 		}
@@ -35,8 +36,8 @@ func protectTableLists(cfg Config, journals []string) (first error) {
 	return first
 }
 
-// protectKeyspace marks the folder, so that new lists are synchronous from their first byte. It syncs each list that it
-// can't mark.
+// protectKeyspace sets the sync flag (chattr +S) on a keyspace's folder, so that new lists of tables are synchronous
+// from their first byte. It syncs each existing list on which it can't set the flag.
 func protectKeyspace(dir string, mode model.VolumeSync, honoursMarks bool) error {
 	tryMark := func(path string, synchronous bool) bool {
 		return honoursMarks && withFile(path, func(f *os.File) error { return mark(f, synchronous) }) == nil
@@ -58,7 +59,8 @@ func protectKeyspace(dir string, mode model.VolumeSync, honoursMarks bool) error
 	return first
 }
 
-// unlessGone drops the error about a file that the data grid has removed, or has not created yet.
+// unlessGone returns err, or nil if err says that a file does not exist. The data grid may have removed the file, or
+// not created it yet.
 func unlessGone(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

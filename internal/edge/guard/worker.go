@@ -14,8 +14,8 @@ import (
 // lowestPriority is the niceness of the worker.
 const lowestPriority = 19
 
-// worker is the child process that serves objects. It has a process of its own so that the guard's watch goes on, and
-// so that its memory returns: it starts on demand, and exits when it is idle.
+// worker manages the child process that serves objects. A separate process can't hold up the guard's watch of the
+// volume, and gives its memory back: it starts on demand, and exits when it is idle.
 type worker struct {
 	Config
 	waiting sync.WaitGroup
@@ -25,7 +25,8 @@ type worker struct {
 	addr string
 }
 
-// relay joins a connection with the worker, until either ends. If the worker has just exited, the node connects again.
+// relay copies data between conn and the worker process, until either side closes. If the worker has just exited, relay
+// fails, and the node connects again.
 func (w *worker) relay(ctx context.Context, conn net.Conn) {
 	addr, err := w.start(ctx)
 	var child net.Conn
@@ -46,7 +47,7 @@ func (w *worker) relay(ctx context.Context, conn net.Conn) {
 	copying.Wait()
 }
 
-// start returns the address of a worker that runs until ctx ends, at the latest.
+// start starts the worker process unless it is running, and returns its address. The process is killed when ctx ends.
 func (w *worker) start(ctx context.Context) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,13 +64,14 @@ func (w *worker) start(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer func() { _ = socket.Close() }()
-	child := exec.CommandContext(ctx, w.Worker[0], w.Worker[1:]...)
+	child := exec.CommandContext(ctx, w.WorkerCommand[0], w.WorkerCommand[1:]...)
 	child.Env = w.WorkerEnviron
 	child.Stdin, child.Stderr, child.SysProcAttr = socket, os.Stderr, &syscall.SysProcAttr{Setpgid: true}
 	if err := child.Start(); err != nil {
 		return "", err
 	}
-	// The worker also works without these two. Only its group reaches all its threads.
+	// Give the worker the lowest CPU priority, and make it the OOM killer's first choice. Errors are ignored, because
+	// the worker runs without both. The priority is set on the process group, because only that reaches all threads.
 	_ = syscall.Setpriority(syscall.PRIO_PGRP, child.Process.Pid, lowestPriority)
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", child.Process.Pid), []byte("1000"), 0)
 	w.addr = listener.Addr().String()

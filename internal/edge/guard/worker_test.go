@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	if listener, err := net.FileListener(os.Stdin); err == nil {
-		Work(context.Background(), os.Args[2], 1<<30, listener)
+		RunWorker(context.Background(), os.Args[2], 1<<30, listener)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestAWorkerServesTheFiles(t *testing.T) {
 	defer grid.Stop()
 	running.Go(func() { _ = grid.Serve(port) })
 
-	w := &worker{Config: Config{Logger: slog.New(slog.DiscardHandler), Worker: []string{os.Args[0], "work", dir}}}
+	w := &worker{Config: Config{Logger: slog.New(slog.DiscardHandler), WorkerCommand: []string{os.Args[0], "work", dir}}}
 	for range 2 {
 		ctx, kill := context.WithTimeout(t.Context(), time.Minute)
 		dial := func(context.Context) (io.ReadWriteCloser, error) {
@@ -54,7 +54,7 @@ func TestAWorkerServesTheFiles(t *testing.T) {
 			return near, nil
 		}
 		conn, _ := dial(ctx)
-		node := guarded.Connect(conn, guarded.Config{Redial: dial, Slow: func() {}})
+		node := guarded.Connect(conn, guarded.Config{Redial: dial, OnSlow: func() {}})
 		page, err := node.List(ctx, guarded.Shard{Folder: dir + "/0", Port: int64(port.Addr().(*net.TCPAddr).Port)}, guarded.Span{Prefix: "o3"}, 2)
 		if err != nil || len(page) != 2 || page[0].ID != "o30" { // o3 is deleted
 			t.Errorf("got %v, %v", page, err)

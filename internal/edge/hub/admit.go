@@ -16,49 +16,51 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Reasons of events.
+// The reasons of the events that the hub records about agents.
 const (
-	// EventRefused: an agent has a valid token, and is refused all the same.
+	// EventRefused means that an agent was refused although it has a valid token.
 	EventRefused = "AgentRefused"
-	// EventConnected: an agent has connected for the first time since its start, or with a new token.
+	// EventConnected means that an agent has connected for the first time since its start, or with a new token.
 	EventConnected = "AgentConnected"
-	// EventKubernetesFails: an agent opens no tunnel, because it can't read its Kubernetes.
+	// EventKubernetesFails means that an agent opens no tunnel, because it can't read its Kubernetes.
 	EventKubernetesFails = "KubernetesFails"
 )
 
-// word matches the names of a Hello that are stored, and notText what its Trouble must not contain.
+// word matches the valid values for the fields of a Hello that are stored. notText matches the characters that are
+// removed from the error message in a Hello.
 var word, notText = regexp.MustCompile(`^[!-~]{1,100}$`), regexp.MustCompile(`[^ -~]+`)
 
-// Admission lets one agent open a tunnel.
+// Admission is the result of a successful Admit. Pass it to ServeTunnel to open the agent's tunnel.
 type Admission struct {
 	cluster, tunnel, namespace string
-	// authorities is the value of storage.Site.Authorities.
+	// authorities is the digest of the CA certificates that the agent has confirmed, as in the site's record.
 	authorities string
 	// isOutdated means that the agent is older than the previous release, so its tunnel serves only its upgrade.
 	isOutdated bool
 }
 
-// pacing keeps one site from filling the log of the store. An agent's own backoff stays below the first rate.
-type pacing struct{ connections, refusals, starts *rate.Limiter }
+// siteLimiters holds the rate limiters that keep one site from filling the store's log: for connections, for events
+// about refusals, and for events about agent starts. An agent's own backoff keeps it below the limit for connections.
+type siteLimiters struct{ connections, refusals, starts *rate.Limiter }
 
-func (h *Hub) pacingOf(cluster string) *pacing {
+func (h *Hub) limitersOf(cluster string) *siteLimiters {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.pacing[cluster] == nil {
-		h.pacing[cluster] = &pacing{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1), rate.NewLimiter(rate.Every(time.Hour), 5)}
+	if h.limiters[cluster] == nil {
+		h.limiters[cluster] = &siteLimiters{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1), rate.NewLimiter(rate.Every(time.Hour), 5)}
 	}
-	return h.pacing[cluster]
+	return h.limiters[cluster]
 }
 
-// application is an agent's request, with what the store says about its cluster.
-type application struct {
+// connectRequest is an agent's request to connect, with what the store says about its cluster.
+type connectRequest struct {
 	tunnel.Hello
 	site    storage.Site
 	cluster model.Cluster
-	// fresh means that the agent shows the token of the last join for the first time.
-	fresh bool
-	// stranger means that the cluster has units, and that they run in another namespace than the agent.
-	stranger bool
+	// usesNewToken means that the agent presents, for the first time, the token from the latest oprc-pm clusters join.
+	usesNewToken bool
+	// inWrongNamespace means that the cluster has units, and that they run in a different namespace than the agent.
+	inWrongNamespace bool
 	// occupant is another site whose units run in the agent's namespace, or "".
 	occupant string
 }
@@ -70,63 +72,64 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 	if err != nil {
 		return Admission{}, err
 	}
-	if slices.ContainsFunc([]string{a.Version, a.Process, a.Namespace, a.NamespaceUID}, func(text string) bool { return !word.MatchString(text) }) {
+	if slices.ContainsFunc([]string{a.Version, a.ProcessID, a.Namespace, a.NamespaceUID}, func(text string) bool { return !word.MatchString(text) }) {
 		return Admission{}, model.Errorf(model.CodeInvalid, "header %s needs a version, a process, a namespace and its uid", tunnel.HelloHeader)
 	}
-	if why := h.objection(ctx, &a); why != "" {
-		h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{Type: model.EventWarning, Name: a.Cluster, Reason: EventRefused, Message: why})
+	if why := h.refusalReason(ctx, &a); why != "" {
+		h.recordEvent(ctx, h.limitersOf(a.Cluster).refusals, model.Event{Type: model.EventWarning, Name: a.Cluster, Reason: EventRefused, Message: why})
 		return Admission{}, model.Errorf(model.CodeConflict, "%s", why)
 	}
 	if err := h.useAgent(ctx, a.cluster, a.Namespace); err != nil {
 		return Admission{}, err
 	}
 	site := a.site
-	if a.fresh && site.Replace {
+	if a.usesNewToken && site.Replace {
 		site.Replaced, site.Restore = time.Now().UnixMilli(), site.NextRestore
 	}
-	if a.fresh {
+	if a.usesNewToken {
 		site.Token, site.NextToken, site.Replace = tokenHash, "", false
 		site.ByOperator, site.NextByOperator = site.NextByOperator, false
 		site.NextRestore = nil
 	}
-	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.Process, a.Version, ""
+	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.ProcessID, a.Version, ""
 	site.Tunnel, site.ConnectedAt, site.Node = rand.Text(), time.Now().UTC(), h.deps.Node
 	if err := h.store(ctx, a.Cluster, site); err != nil {
 		return Admission{}, err
 	}
-	if a.fresh || a.Process != a.site.Process {
+	if a.usesNewToken || a.ProcessID != a.site.Process {
 		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
-		h.recordEvent(ctx, h.pacingOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
+		h.recordEvent(ctx, h.limitersOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
 	}
 	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities, storage.IsOutdatedVersion(a.Version)}, nil
 }
 
-// Hear checks the token of a caller with tunnel.ReportProtocol, and records the trouble that it tells of.
-func (h *Hub) Hear(ctx context.Context, hello tunnel.Hello, tokenHash string) error {
+// HandleReport serves an agent that connects with tunnel.ReportProtocol. It checks the token, and records why the agent
+// can't read its Kubernetes, if the agent reports that.
+func (h *Hub) HandleReport(ctx context.Context, hello tunnel.Hello, tokenHash string) error {
 	a, err := h.authenticate(ctx, hello, tokenHash)
-	trouble := fmt.Sprintf("%.200s", notText.ReplaceAllString(hello.Trouble, " "))
+	trouble := fmt.Sprintf("%.200s", notText.ReplaceAllString(hello.KubernetesError, " "))
 	if err != nil || trouble == "" || trouble == a.site.Trouble {
 		return err
 	}
 	a.site.Trouble = trouble
-	h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{
+	h.recordEvent(ctx, h.limitersOf(a.Cluster).refusals, model.Event{
 		Type: model.EventWarning, Name: a.Cluster, Reason: EventKubernetesFails, Message: "the agent runs, but can't read its Kubernetes: " + trouble,
 	})
 	return h.store(ctx, a.Cluster, a.site)
 }
 
-func (h *Hub) authenticate(ctx context.Context, hello tunnel.Hello, tokenHash string) (application, error) {
-	a := application{Hello: hello}
+func (h *Hub) authenticate(ctx context.Context, hello tunnel.Hello, tokenHash string) (connectRequest, error) {
+	a := connectRequest{Hello: hello}
 	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash, h.deps.RuntimeName) }); err != nil {
 		return a, err
 	}
-	if !h.pacingOf(a.Cluster).connections.Allow() {
+	if !h.limitersOf(a.Cluster).connections.Allow() {
 		return a, model.Errorf(model.CodeThrottled, "the agent of cluster %s connects too often", a.Cluster)
 	}
 	return a, nil
 }
 
-func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {
+func (a *connectRequest) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {
 	if a.site, err = storage.ReadSite(r, a.Cluster); err != nil {
 		return err
 	}
@@ -134,7 +137,7 @@ func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(
 	if err != nil {
 		return err
 	}
-	if a.fresh = tokenHash == a.site.NextToken; document == nil || !a.fresh && tokenHash != a.site.Token {
+	if a.usesNewToken = tokenHash == a.site.NextToken; document == nil || !a.usesNewToken && tokenHash != a.site.Token {
 		return model.Errorf(model.CodeUnauthenticated, "the token is not that of this cluster's agent, or it was revoked or replaced: run oprc-pm clusters join again")
 	}
 	if a.cluster, err = model.ParseCluster(document); err != nil || a.NamespaceUID == a.site.NamespaceUID {
@@ -143,14 +146,15 @@ func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(
 	if a.occupant, err = a.findOccupant(r, runtimeName); err != nil {
 		return err
 	}
-	// The uid is unknown while a cluster is connected directly. One of its units then identifies the namespace.
+	// The namespace's UID is unknown for a cluster that has been connected without an agent so far. The agent is then
+	// in the right namespace if one of the cluster's units runs there.
 	has, here, err := a.findUnits(r, a.Cluster, runtimeName)
-	a.stranger = has && (a.site.NamespaceUID != "" || !here)
+	a.inWrongNamespace = has && (a.site.NamespaceUID != "" || !here)
 	return err
 }
 
 // findUnits reports whether a cluster has deployed units, and whether one of them runs in the agent's namespace.
-func (a *application) findUnits(r storage.Reader, cluster string, runtimeName func(string) string) (has, here bool, _ error) {
+func (a *connectRequest) findUnits(r storage.Reader, cluster string, runtimeName func(string) string) (has, here bool, _ error) {
 	err := storage.UnitsOnCluster(r, cluster, func(deployment, id string) (bool, error) {
 		document, err := r.Get(storage.UnitKey(deployment, cluster, id))
 		if err != nil {
@@ -166,8 +170,9 @@ func (a *application) findUnits(r storage.Reader, cluster string, runtimeName fu
 	return has, here, err
 }
 
-// findOccupant returns the value of occupant. Sites from one disk image share a uid, so the units decide.
-func (a *application) findOccupant(r storage.Reader, runtimeName func(string) string) (string, error) {
+// findOccupant returns another site whose units run in the agent's namespace, or "". Sites that were cloned from one
+// disk image have the same namespace UID, so it also compares the units.
+func (a *connectRequest) findOccupant(r storage.Reader, runtimeName func(string) string) (string, error) {
 	if len(a.Units) == 0 {
 		return "", nil
 	}
@@ -190,17 +195,17 @@ func (a *application) findOccupant(r storage.Reader, runtimeName func(string) st
 	return "", nil
 }
 
-// objection returns why an agent with a valid token must stay out, or "".
-func (h *Hub) objection(ctx context.Context, a *application) string {
+// refusalReason returns why an agent with a valid token must be refused, or "".
+func (h *Hub) refusalReason(ctx context.Context, a *connectRequest) string {
 	switch {
-	case !a.fresh && !model.IsSiteURL(a.cluster.BaseURL):
+	case !a.usesNewToken && !model.IsSiteURL(a.cluster.BaseURL):
 		return fmt.Sprintf("an apply or a restore has connected cluster %s directly again; to admit its agent, set its base_url to %s", a.Cluster, model.SiteURL(a.Cluster))
-	case a.stranger && (!a.fresh || !a.site.Replace):
+	case a.inWrongNamespace && (!a.usesNewToken || !a.site.Replace):
 		return fmt.Sprintf("the agent runs in another namespace or Kubernetes than the units of cluster %[1]s; "+
 			"if that place replaces the old one, run oprc-pm clusters join %[1]s --replace", a.Cluster)
-	case a.occupant != "" && (!a.fresh || !a.site.Replace):
+	case a.occupant != "" && (!a.usesNewToken || !a.site.Replace):
 		return fmt.Sprintf("the agent's namespace runs the units of cluster %[1]s; to connect that site, run oprc-pm clusters join %[1]s", a.occupant)
-	case !a.fresh && a.Process != a.site.Process && h.answers(ctx, a.Cluster):
+	case !a.usesNewToken && a.ProcessID != a.site.Process && h.answers(ctx, a.Cluster):
 		return fmt.Sprintf("another agent is connected with the token of cluster %s; was a disk cloned, or were the manifests applied twice?", a.Cluster)
 	}
 	return ""
@@ -210,10 +215,10 @@ func (h *Hub) objection(ctx context.Context, a *application) string {
 func (h *Hub) answers(ctx context.Context, cluster string) bool {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) == nil
+	return tunnel.Site{Cluster: cluster, Transport: h}.DoJSON(ctx, http.MethodGet, tunnel.PingPath, nil, nil) == nil
 }
 
-// recordEvent completes and stores an event about the cluster in its Name, if the limiter allows that.
+// recordEvent fills in and stores an event about the cluster event.Name, unless the limiter forbids that.
 func (h *Hub) recordEvent(ctx context.Context, limiter *rate.Limiter, event model.Event) {
 	if !limiter.Allow() {
 		return
@@ -224,7 +229,7 @@ func (h *Hub) recordEvent(ctx context.Context, limiter *rate.Limiter, event mode
 	}
 }
 
-// useAgent makes a cluster's document lead to its agent, unless it does already.
+// useAgent updates a cluster's document so that the cluster is reached through its agent, unless it is already.
 func (h *Hub) useAgent(ctx context.Context, c model.Cluster, namespace string) error {
 	if model.IsSiteURL(c.BaseURL) && c.Kubernetes != nil && c.Kubernetes.Namespace == namespace {
 		return nil

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// A node compares its tunnels with the records every sweepInterval. It drops them all if it can't read the
-	// current records within sweepTimeout. So a revoked token is out within 10 s even on a node that is cut off,
-	// and the agents of such a node look for another.
+	// Every sweepInterval, a node compares its tunnels with the sites' records in the store. It drops all tunnels if it
+	// can't read the current records within sweepTimeout. So a revoked token loses its tunnel within 10 s even on a
+	// node that is cut off, and the agents of such a node connect to another.
 	sweepInterval, sweepTimeout = time.Second, 7 * time.Second
-	// askTimeout limits a request that the agent answers by itself.
+	// askTimeout limits a request that the agent answers by itself, without calling the CRM or Kubernetes.
 	askTimeout = 5 * time.Second
 )
 
@@ -38,54 +38,57 @@ type Deps struct {
 	// Dial opens an authenticated connection to ServeRelay of the node with this id. It is nil if there are no
 	// other nodes.
 	Dial func(ctx context.Context, node string) (net.Conn, error)
-	// Accept authenticates a node that has dialed the API's port, see PeerKey.Accept. It is nil if the nodes have a
-	// port for each other.
+	// Accept authenticates another node that has connected to the API's port; see PeerKey.Accept. It is nil if the
+	// nodes reach each other on the cluster port.
 	Accept func(conn net.Conn, key string) (net.Conn, error)
 	// Authorities returns the certificates that agents should trust, in PEM form.
 	Authorities func() string
-	// RuntimeName is kube.RuntimeName. Importing it would link client-go into all that uses the API.
+	// RuntimeName is kube.RuntimeName. It is passed in, because importing package kube would link client-go into every
+	// program that uses the API.
 	RuntimeName func(unit string) string
 	Logger      *slog.Logger
 }
 
 // Hub holds the tunnels of one node. It is safe for concurrent use.
 type Hub struct {
-	deps      Deps
-	relay     *http.Transport
-	strangers chan struct{}
-	// life ends with Run, and ends all connections.
+	deps                  Deps
+	relay                 *http.Transport
+	unauthenticatedRelays chan struct{}
+	// life is canceled when Run returns, which closes all connections.
 	life context.Context
 	end  context.CancelFunc
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// held has at most one tunnel for each cluster.
-	held map[string]*held
-	// pacing has an entry for each cluster whose token was shown here.
-	pacing map[string]*pacing
-	// kubectl has an entry for each site that has consented, or that an admin has tried.
+	// tunnels holds this node's open tunnels by cluster, at most one for each.
+	tunnels map[string]*openTunnel
+	// limiters has an entry for each cluster whose agent has presented a valid token to this node.
+	limiters map[string]*siteLimiters
+	// kubectl has an entry for each site that has consented to kubectl access, or that an admin has tried to reach with
+	// kubectl.
 	kubectl map[string]kubectlUse
 }
 
-// held is one tunnel.
-type held struct {
+// openTunnel is an agent's tunnel that ends at this node.
+type openTunnel struct {
 	id, namespace string
 	// isOutdated is as in Admission.
 	isOutdated bool
 	client     *http.ClientConn
 	meter      *meter
 	drop       context.CancelFunc
-	// retrust asks for the authorities to be sent again.
-	retrust chan struct{}
-	// record is the site's record as sweep last found it to name this tunnel. Only sweep uses it.
+	// resendTrust signals that the CA certificates must be sent to the agent again.
+	resendTrust chan struct{}
+	// record caches the site's encoded record from the last time that sweep found it to name this tunnel. Only sweep
+	// uses it.
 	record []byte
 }
 
 // NewHub returns a hub without tunnels. It does no I/O.
 func NewHub(deps Deps) *Hub {
-	h := &Hub{deps: deps, held: map[string]*held{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
+	h := &Hub{deps: deps, tunnels: map[string]*openTunnel{}, limiters: map[string]*siteLimiters{}, kubectl: map[string]kubectlUse{}}
 	h.life, h.end = context.WithCancel(context.Background())
-	h.relay, h.strangers = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxStrangers)
+	h.relay, h.unauthenticatedRelays = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxUnauthenticatedRelays)
 	h.relay.HTTP2.SendPingTimeout, h.relay.HTTP2.PingTimeout = relayPingAfter, relayPingTimeout
 	return h
 }
@@ -93,14 +96,14 @@ func NewHub(deps Deps) *Hub {
 // Authorities returns the certificates that agents should trust, in PEM form.
 func (h *Hub) Authorities() string { return h.deps.Authorities() }
 
-// Run ends the tunnels that the records no longer name. When ctx ends, it ends all connections.
+// Run periodically closes each tunnel that its site's record no longer names. When ctx ends, it closes all connections.
 func (h *Hub) Run(ctx context.Context) {
 	defer h.end()
 	defer h.dropAll()
 	told := h.Authorities()
 	for wait.For(ctx, sweepInterval) {
 		h.mu.Lock()
-		tunnels := maps.Clone(h.held) // before the read, so that it sees the record of each
+		tunnels := maps.Clone(h.tunnels) // before the read, so that it sees the record of each
 		h.mu.Unlock()
 		if len(tunnels) == 0 {
 			continue
@@ -108,7 +111,7 @@ func (h *Hub) Run(ctx context.Context) {
 		if now := h.Authorities(); now != told {
 			told = now
 			for _, t := range tunnels {
-				wait.Wake(t.retrust)
+				wait.Wake(t.resendTrust)
 			}
 		}
 		if err := h.sweep(ctx, tunnels); err != nil && ctx.Err() == nil {
@@ -118,7 +121,7 @@ func (h *Hub) Run(ctx context.Context) {
 	}
 }
 
-func (h *Hub) sweep(ctx context.Context, tunnels map[string]*held) error {
+func (h *Hub) sweep(ctx context.Context, tunnels map[string]*openTunnel) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	for {
@@ -136,8 +139,9 @@ func (h *Hub) sweep(ctx context.Context, tunnels map[string]*held) error {
 	}
 }
 
-// check drops a tunnel that its site's record no longer names. Records seldom change, so it decodes only a new one.
-func (t *held) check(r storage.Reader, cluster string) error {
+// check drops the tunnel if its site's record no longer names it. Records seldom change, so check decodes a record only
+// if it differs from the cached one.
+func (t *openTunnel) check(r storage.Reader, cluster string) error {
 	record, err := r.Get(storage.SiteKey(cluster))
 	if err != nil || record != nil && bytes.Equal(record, t.record) {
 		return err
@@ -156,15 +160,15 @@ func (t *held) check(r storage.Reader, cluster string) error {
 func (h *Hub) dropAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, t := range h.held {
+	for _, t := range h.tunnels {
 		t.drop()
 	}
-	clear(h.held)
+	clear(h.tunnels)
 }
 
-// Hold answers the request of an admitted agent, and holds its tunnel until that ends. key is the request's
-// Sec-WebSocket-Key.
-func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
+// ServeTunnel completes the WebSocket handshake of an admitted agent, and blocks until its tunnel ends. key is the
+// request's Sec-WebSocket-Key.
+func (h *Hub) ServeTunnel(admitted Admission, conn net.Conn, key string) {
 	ctx, drop := context.WithCancel(h.life)
 	defer drop()
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
@@ -173,14 +177,14 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	if err != nil {
 		return
 	}
-	watched := tunnel.Watch(tunnel.CheckFrames(socket, frameHeaderBytes, metered.checkFrame))
+	watched := tunnel.NewCloseNotifyConn(tunnel.CheckFrames(socket, frameHeaderBytes, metered.checkFrame))
 	transport := tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return watched, nil })
 	transport.MaxResponseHeaderBytes, transport.HTTP2.WriteByteTimeout = maxSiteHeaderBytes, writeTimeout
 	client, err := transport.NewClientConn(ctx, "http", "agent:80")
 	if err != nil {
 		return
 	}
-	t := &held{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, isOutdated: admitted.isOutdated, client: client, drop: drop, retrust: make(chan struct{}, 1)}
+	t := &openTunnel{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, isOutdated: admitted.isOutdated, client: client, drop: drop, resendTrust: make(chan struct{}, 1)}
 	h.add(admitted.cluster, t)
 	defer h.remove(admitted.cluster, t)
 	trust, consent := time.NewTimer(h.sendTrust(ctx, &admitted, client)), time.NewTimer(0)
@@ -188,7 +192,7 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 		select {
 		case <-trust.C:
 			trust.Reset(h.sendTrust(ctx, &admitted, client))
-		case <-t.retrust:
+		case <-t.resendTrust:
 			trust.Reset(0)
 		case <-consent.C:
 			consent.Reset(h.followConsent(ctx, admitted))
@@ -200,35 +204,35 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	}
 }
 
-func (h *Hub) add(cluster string, t *held) {
+func (h *Hub) add(cluster string, t *openTunnel) {
 	h.deps.Logger.Info("agent connected", "cluster", cluster)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if former := h.held[cluster]; former != nil {
+	if former := h.tunnels[cluster]; former != nil {
 		former.drop()
 	}
-	h.held[cluster] = t
+	h.tunnels[cluster] = t
 }
 
-func (h *Hub) remove(cluster string, t *held) {
+func (h *Hub) remove(cluster string, t *openTunnel) {
 	h.deps.Logger.Info("agent disconnected", "cluster", cluster)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.held[cluster] == t {
-		delete(h.held, cluster)
+	if h.tunnels[cluster] == t {
+		delete(h.tunnels, cluster)
 	}
 }
 
 // tunnelOf returns the tunnel of a cluster at this node, or nil.
-func (h *Hub) tunnelOf(cluster string) *held {
+func (h *Hub) tunnelOf(cluster string) *openTunnel {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.held[cluster]
+	return h.tunnels[cluster]
 }
 
-// Await waits until this node holds the tunnels of some clusters, for askTimeout at most. It returns false if ctx has
-// ended.
-func (h *Hub) Await(ctx context.Context, clusters []string) bool {
+// WaitForTunnels waits until this node holds the tunnels of all the given clusters, for askTimeout at most. It returns
+// false if ctx has ended.
+func (h *Hub) WaitForTunnels(ctx context.Context, clusters []string) bool {
 	const interval = 20 * time.Millisecond
 	patient, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -247,7 +251,7 @@ func (h *Hub) record(ctx context.Context, cluster string) (site storage.Site, er
 	return storage.Query(ctx, h.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, cluster) })
 }
 
-// store replaces a site's record, which must come from storage.ReadSite.
+// store replaces a site's record by compare-and-swap, so site must come from storage.ReadSite.
 func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) error {
 	put, err := storage.NewPutSite(cluster, site)
 	if err == nil {
@@ -256,7 +260,7 @@ func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) erro
 	return err
 }
 
-// amend changes a site's record, unless that names another tunnel by now.
+// amend applies change to a site's record, unless the record names a different tunnel by now.
 func (h *Hub) amend(ctx context.Context, cluster, tunnel string, change func(*storage.Site)) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()

@@ -93,7 +93,7 @@ func (p *pair) apply(command storage.Command, err error) {
 }
 
 func (p *pair) admit(cluster, process, token string) (Admission, error) {
-	return p.holder.Admit(p.Context(), tunnel.Hello{Cluster: cluster, Version: "1", Process: process, Namespace: "oaas", NamespaceUID: "u"}, token)
+	return p.holder.Admit(p.Context(), tunnel.Hello{Cluster: cluster, Version: "1", ProcessID: process, Namespace: "oaas", NamespaceUID: "u"}, token)
 }
 
 func (p *pair) change(cluster string, change func(*storage.Site)) {
@@ -113,7 +113,7 @@ func (p *pair) join(cluster string, handler http.HandlerFunc) (tunnel.Site, net.
 	p.must(err)
 	server := p.network.Serve(p.T, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
-			p.holder.Hold(admitted, conn, r.Header.Get("Sec-WebSocket-Key"))
+			p.holder.ServeTunnel(admitted, conn, r.Header.Get("Sec-WebSocket-Key"))
 		}
 	}))
 	conn, err := tunnel.Dial(p.Context(), p.network.Transport(), server, tunnel.AgentProtocol, nil)
@@ -122,14 +122,14 @@ func (p *pair) join(cluster string, handler http.HandlerFunc) (tunnel.Site, net.
 		p.running.Go(func() { tunnel.Serve(p.Context(), conn, handler) })
 	}
 	wait.For(p.Context(), time.Second)
-	return tunnel.Site{Cluster: cluster, Through: p.leader}, conn
+	return tunnel.Site{Cluster: cluster, Transport: p.leader}, conn
 }
 
 // after waits, and then checks what the leader makes of a failed probe.
 func (p *pair) after(d time.Duration, cluster string, connected, excused bool) {
 	p.Helper()
 	wait.For(p.Context(), d)
-	if status, got := p.leader.Agent(p.Context(), cluster, false); status.Connected != connected || got != excused {
+	if status, got := p.leader.AgentStatus(p.Context(), cluster, false); status.Connected != connected || got != excused {
 		p.Errorf("%s: got connected %v and excused %v, want %v and %v", cluster, status.Connected, got, connected, excused)
 	}
 }
@@ -147,7 +147,7 @@ func TestTheEndOfATunnel(t *testing.T) {
 		p.after(30*time.Second, "silent", false, false)
 		p.join("revoked", answering)
 		p.change("revoked", func(s *storage.Site) { s.Tunnel = "" })
-		if wait.For(p.Context(), 2*time.Second); p.holder.holding("revoked").Holds {
+		if wait.For(p.Context(), 2*time.Second); p.holder.tunnelStateOf("revoked").Connected {
 			p.Error("the revoked agent is connected")
 		}
 		p.join("stays", answering)
@@ -198,8 +198,8 @@ func TestAStalledSiteDelaysNoOther(t *testing.T) {
 		block := make([]byte, 600<<10)
 		var filled atomic.Int32
 		bad, _ := p.join("bad", func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == tunnel.CRMStream {
-				if _ = tunnel.Stream(w, http.NoBody); filled.Add(1) <= 8 {
+			if r.URL.Path == tunnel.CRMStreamPath {
+				if _ = tunnel.StreamResponse(w, http.NoBody); filled.Add(1) <= 8 {
 					_, _ = w.Write(block)
 				}
 				<-r.Context().Done()
@@ -221,7 +221,7 @@ func TestAStalledSiteDelaysNoOther(t *testing.T) {
 		ctx, cancel := context.WithTimeout(p.Context(), time.Nanosecond)
 		defer cancel()
 		var got string
-		if err := good.Ask(ctx, http.MethodPut, "/echo", "hello", &got); err != nil || got != "hello" {
+		if err := good.DoJSON(ctx, http.MethodPut, "/echo", "hello", &got); err != nil || got != "hello" {
 			p.Errorf("got %q, %v", got, err)
 		}
 	})
@@ -254,7 +254,7 @@ func TestATransferExcusesALateProbe(t *testing.T) {
 		var delay atomic.Int64
 		site, _ := p.join("a", func(w http.ResponseWriter, r *http.Request) {
 			for r.URL.Path == "/transfer" && wait.For(r.Context(), time.Second) {
-				_ = tunnel.Stream(w, bytes.NewReader(make([]byte, 16_000)))
+				_ = tunnel.StreamResponse(w, bytes.NewReader(make([]byte, 16_000)))
 			}
 			wait.For(r.Context(), time.Duration(delay.Load()))
 		})

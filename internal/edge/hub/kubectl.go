@@ -14,31 +14,35 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file carries an admin's requests to the Kubernetes of a site that has consented to them.
+// This file forwards an admin's kubectl requests to the Kubernetes of a site. A site consents to them by granting its
+// agent all rights.
 
 const (
-	// maxKubectlStreams limits those requests to one site at each node. Each may also ask for the consent, so three
-	// nodes stay below maxStreams.
+	// maxKubectlStreams limits the open kubectl requests to one site at each node. Each request may need a second
+	// stream to check the site's consent, and the limit keeps three nodes together below maxStreams.
 	maxKubectlStreams = 32
-	// maxLongStreams of them may be long, which leaves the rest for short requests.
+	// maxLongStreams is how many of the kubectl requests may be long-running (see isLong). The rest are left for short
+	// requests.
 	maxLongStreams = 24
-	// consentLasts is how long a node relies on a yes. The node with the tunnel asks every consentInterval.
+	// consentLasts is how long a node caches a site's consent. The node that holds the tunnel also checks the consent
+	// every consentInterval.
 	consentLasts, consentInterval = 5 * time.Second, 10 * time.Minute
-	// reviewTimeout leaves room for a thin link that a transfer has filled.
+	// reviewTimeout limits the SelfSubjectAccessReview that checks the consent. It is long enough for a slow link that
+	// a transfer has saturated.
 	reviewTimeout = 15 * time.Second
 	reviewPath    = tunnel.KubernetesPath + "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 )
 
-// kubectlUse is what a node knows of the admins' requests to one site.
+// kubectlUse is a node's state for the kubectl requests to one site.
 type kubectlUse struct {
-	// open counts all requests, and long those among them that isLong names.
+	// open counts all open requests, and long counts those for which isLong is true.
 	open, long int
-	// consentedAt is when the agent of this tunnel last had all rights.
+	// consentedAt is when the agent was last found to have all rights, and tunnel is the id of its tunnel at that time.
 	tunnel      string
 	consentedAt time.Time
 }
 
-// withKubectlUse calls f under the hub's lock.
+// withKubectlUse calls f with a cluster's kubectlUse under the hub's lock, and stores f's changes.
 func (h *Hub) withKubectlUse(cluster string, f func(*kubectlUse)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -47,8 +51,9 @@ func (h *Hub) withKubectlUse(cluster string, f func(*kubectlUse)) {
 	h.kubectl[cluster] = use
 }
 
-// StillConsents reports whether an open stream to a site may go on. A full link may delay the answer for a while.
-func (h *Hub) StillConsents(ctx context.Context, cluster string) (isRecent bool) {
+// StillAllowsKubectl reports whether an open kubectl stream to a site may go on. If the site can't be asked, for
+// example because its link is saturated, a consent from the last minute counts.
+func (h *Hub) StillAllowsKubectl(ctx context.Context, cluster string) (isRecent bool) {
 	site, err := h.record(ctx, cluster)
 	if err == nil && model.CodeOf(h.requireConsent(ctx, cluster, site)) == model.CodeForbidden {
 		return false
@@ -78,7 +83,8 @@ func (h *Hub) requireConsent(ctx context.Context, cluster string, site storage.S
 	return nil
 }
 
-// askConsent asks the site's Kubernetes whether the agent has all rights, and records an answer that is new.
+// askConsent asks the site's Kubernetes whether the agent has all rights. If the answer has changed, it updates the
+// site's record.
 func (h *Hub) askConsent(ctx context.Context, cluster string, site storage.Site) (bool, error) {
 	if !site.KubectlAsked {
 		return false, nil
@@ -90,7 +96,7 @@ func (h *Hub) askConsent(ctx context.Context, cluster string, site storage.Site)
 			Allowed bool `json:"allowed"`
 		} `json:"status"`
 	}
-	if err := (tunnel.Site{Cluster: cluster, Through: onlyTunnel{h, site.Tunnel}}).Ask(ctx, http.MethodPost, reviewPath, map[string]any{
+	if err := (tunnel.Site{Cluster: cluster, Transport: onlyTunnel{h, site.Tunnel}}).DoJSON(ctx, http.MethodPost, reviewPath, map[string]any{
 		"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
 		"spec": map[string]any{"resourceAttributes": map[string]string{"verb": "*", "group": "*", "resource": "*"}},
 	}, &review); err != nil {
@@ -108,7 +114,8 @@ func (h *Hub) askConsent(ctx context.Context, cluster string, site storage.Site)
 	return consents, nil
 }
 
-// followConsent keeps the record of a tunnel's site current, and returns when to ask again.
+// followConsent refreshes the kubectl consent in the record of a tunnel's site, and returns how long to wait before the
+// next refresh.
 func (h *Hub) followConsent(ctx context.Context, admitted Admission) time.Duration {
 	site, err := h.record(ctx, admitted.cluster)
 	if err == nil {
@@ -121,9 +128,10 @@ func (h *Hub) followConsent(ctx context.Context, admitted Admission) time.Durati
 	return consentInterval
 }
 
-// Kubectl sends an admin's request to a site that has consented. Its path must begin with tunnel.KubernetesPath. The
-// request counts as open until its context ends. After status 101, the body of the answer is an io.ReadWriteCloser.
-func (h *Hub) Kubectl(cluster string, r *http.Request) (*http.Response, error) {
+// ForwardKubectl sends an admin's request to a site that has consented to kubectl access. The request's path must begin
+// with tunnel.KubernetesPath. The request counts as open until its context ends. After status 101, the response body is
+// an io.ReadWriteCloser.
+func (h *Hub) ForwardKubectl(cluster string, r *http.Request) (*http.Response, error) {
 	if err := h.takeSlot(cluster, r); err != nil {
 		return nil, err
 	}
@@ -132,10 +140,10 @@ func (h *Hub) Kubectl(cluster string, r *http.Request) (*http.Response, error) {
 	if err := cmp.Or(err, h.requireConsent(ctx, cluster, record)); err != nil {
 		return nil, err
 	}
-	direct := tunnel.Site{Cluster: cluster, Through: onlyTunnel{h, record.Tunnel}}
+	direct := tunnel.Site{Cluster: cluster, Transport: onlyTunnel{h, record.Tunnel}}
 	site := direct
 	if r.Header.Get("Upgrade") != "" {
-		site.Through = &http.Transport{
+		site.Transport = &http.Transport{
 			MaxResponseHeaderBytes: maxSiteHeaderBytes, DisableCompression: true, DisableKeepAlives: true,
 			DialContext: func(_ context.Context, network, addr string) (net.Conn, error) {
 				return direct.DialUpgrade(ctx, network, addr)
@@ -149,7 +157,8 @@ func (h *Hub) Kubectl(cluster string, r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// takeSlot counts a request until its context ends, or refuses it.
+// takeSlot counts a request as open until its context ends. It returns an error if the site already has too many open
+// requests.
 func (h *Hub) takeSlot(cluster string, r *http.Request) (err error) {
 	const crowded = "%d %s to the Kubernetes of cluster %s are open at this node; end some watches or port-forwards"
 	long := 0
@@ -181,7 +190,8 @@ func isLong(r *http.Request) bool {
 	return watches || strings.HasSuffix(r.URL.Path, "/log") || r.Header.Get("Upgrade") != ""
 }
 
-// onlyTunnel sends requests through one tunnel, and not through an older one that a node has yet to drop.
+// onlyTunnel sends requests only through the tunnel with the given id, and never through an older tunnel of the site
+// that a node has yet to drop.
 type onlyTunnel struct {
 	hub *Hub
 	id  string

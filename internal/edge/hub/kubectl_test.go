@@ -22,19 +22,19 @@ func TestOnlyKubectlLeavesTheNamespace(t *testing.T) {
 		site, _ := p.join("shop", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"status": {"allowed": true}}`)) })
 		p.change("shop", func(s *storage.Site) { s.KubectlAsked = true })
 		wait.For(p.Context(), consentInterval)
-		if status, _ := p.leader.Agent(p.Context(), "shop", true); !status.Kubectl {
+		if status, _ := p.leader.AgentStatus(p.Context(), "shop", true); !status.Kubectl {
 			p.Error("the node with the tunnel has not found the consent")
 		}
-		p.must(site.Ask(p.Context(), http.MethodGet, tunnel.KubernetesPath+"/api/v1/namespaces/oaas/pods", nil, nil))
+		p.must(site.DoJSON(p.Context(), http.MethodGet, tunnel.KubernetesPath+"/api/v1/namespaces/oaas/pods", nil, nil))
 		for _, through := range []http.RoundTripper{p.leader, onlyTunnel{p.leader, "newer"}, onlyTunnel{p.leader, ""}} {
-			site.Through = through
-			if err := site.Ask(p.Context(), http.MethodGet, other, nil, nil); !errors.As(err, new(tunnel.NotSentError)) {
+			site.Transport = through
+			if err := site.DoJSON(p.Context(), http.MethodGet, other, nil, nil); !errors.As(err, new(tunnel.NotSentError)) {
 				p.Errorf("through %T: got %v, want a refusal", through, err)
 			}
 		}
 		request, err := http.NewRequestWithContext(p.Context(), http.MethodGet, other, http.NoBody)
 		p.must(err)
-		response, err := p.leader.Kubectl("shop", request)
+		response, err := p.leader.ForwardKubectl("shop", request)
 		p.must(err)
 		p.must(response.Body.Close())
 	})

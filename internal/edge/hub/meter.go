@@ -11,26 +11,30 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A site may be stolen. These limits keep its agent from using much of a node.
+// A site's machine may be stolen, so its agent is not trusted. These limits keep an agent from using much of a node's
+// resources.
 const (
 	bytesPerSecond, burstBytes = 8 << 20, 2 << 20
-	// stepCost is what a read, a write or a frame counts as, in bytes, however small it is.
+	// stepCost is the number of bytes that each read, write and frame is charged in addition to its data, so that tiny
+	// ones are not free.
 	stepCost = 512
-	// maxSiteHeaderBytes is far below the limit between nodes, where an excess would end the streams of all sites.
+	// maxSiteHeaderBytes limits the response headers from a site. It is far below the limit between nodes, because
+	// exceeding that limit would end the relayed streams of all sites.
 	maxSiteHeaderBytes = 16 << 10
 	// writeTimeout ends the tunnel of a site that still sends, but has stopped reading.
 	writeTimeout = 30 * time.Second
 )
 
-// A link is busy while so many bytes arrive in each such time. Probes and pings are far fewer.
+// A link counts as busy while at least busyBytes arrive within each busyTime. Probes and pings send far less.
 const busyBytes, busyTime = 32 << 10, 5 * time.Second
 
-// meter slows a connection down to its share.
+// meter rate-limits a site's connection, and tracks whether its link is busy.
 type meter struct {
 	net.Conn
 	ctx     context.Context
 	limiter *rate.Limiter
-	// arrived counts the bytes since the time since. busyAt is when they last reached busyBytes in time.
+	// arrived counts the bytes that were read after the time in the field since. busyAt is when arrived last reached
+	// busyBytes within busyTime.
 	arrived int
 	since   time.Time
 	busyAt  atomic.Pointer[time.Time]
@@ -62,7 +66,7 @@ func (m *meter) isBusy() bool {
 	return at != nil && time.Since(*at) <= busyTime
 }
 
-// Write counts too, because the site can provoke writes with pings.
+// Write is charged against the rate limit too, because the site can provoke writes with pings.
 func (m *meter) Write(p []byte) (int, error) {
 	m.charge(stepCost)
 	return m.Conn.Write(p)
@@ -74,8 +78,8 @@ const (
 	framePriority, frameLastKnown = 0x2, 0x9
 )
 
-// checkFrame charges for an HTTP/2 frame. It refuses the kinds that no agent sends, because net/http would write
-// a line to the log for each.
+// checkFrame charges an HTTP/2 frame against the rate limit, and returns the length of its payload. It refuses the
+// frame types that no agent sends, because net/http would write a log line for each.
 func (m *meter) checkFrame(header []byte) (payload int, _ error) {
 	if kind := header[3]; kind == framePriority || kind > frameLastKnown {
 		return 0, fmt.Errorf("the agent sent a frame of type %d", kind)

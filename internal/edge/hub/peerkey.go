@@ -14,11 +14,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
-// PeerKey secures the connections between nodes that share an etcd. Such nodes have no port and no
-// certificates for each other. So each publishes a key of its process in etcd, and they speak TLS with these
-// keys inside a WebSocket on the API's port.
+// PeerKey secures the connections between nodes that share an etcd. Such nodes have no cluster port and no certificates
+// for each other. So each node generates a key when it starts, and publishes the public half in etcd. The nodes then
+// speak TLS with these keys, inside a WebSocket on the API's port.
 type PeerKey struct {
-	// Public is the text to publish.
+	// Public is the public key in base64, which the node publishes in etcd.
 	Public      string
 	certificate tls.Certificate
 }
@@ -33,7 +33,7 @@ func NewPeerKey() (*PeerKey, error) {
 	return &PeerKey{base64.StdEncoding.EncodeToString(public), tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private}}, err
 }
 
-// Dial connects to the node that has published a key and the address of its API.
+// Dial connects to the node whose API is at addr, and verifies that the node owns the key public.
 func (k *PeerKey) Dial(ctx context.Context, addr, public string) (net.Conn, error) {
 	socket, err := tunnel.Dial(ctx, &http.Transport{DialContext: new(net.Dialer).DialContext}, "http://"+addr, tunnel.RelayProtocol, nil)
 	if err != nil {
@@ -42,7 +42,8 @@ func (k *PeerKey) Dial(ctx context.Context, addr, public string) (net.Conn, erro
 	return handshake(ctx, tls.Client(socket, k.config(func(shown string) bool { return shown == public })))
 }
 
-// Accept answers Dial, if the caller proves a key that is published. key is the request's Sec-WebSocket-Key.
+// Accept is the server side of Dial. It succeeds if the caller proves that it owns a key for which published returns
+// true. key is the request's Sec-WebSocket-Key.
 func (k *PeerKey) Accept(conn net.Conn, key string, published func(public string) bool) (net.Conn, error) {
 	socket, err := tunnel.Accept(conn, tunnel.RelayProtocol, key)
 	if err != nil {

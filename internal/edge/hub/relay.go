@@ -16,12 +16,13 @@ import (
 const (
 	// maxStreams limits the open requests to one site.
 	maxStreams = 256
-	// Connections to CRMs hang as long as their relay does. So a relay to a silent node must end before that node's
-	// agents have settled elsewhere.
+	// These ping settings detect a dead relay connection to another node. Relayed connections to CRMs hang for as long
+	// as the relay does. So the relay to a silent node must be closed before that node's agents have reconnected to
+	// other nodes.
 	relayPingAfter, relayPingTimeout = 2 * time.Second, 8 * time.Second
-	// maxStrangers limits the connections that claim to come from a node, and have not proved it yet.
-	maxStrangers = 1024
-	// notSentHeader marks the answer of a node that did not pass a request on, and says why.
+	// maxUnauthenticatedRelays limits the connections that claim to come from a node, and have not proved it yet.
+	maxUnauthenticatedRelays = 1024
+	// notSentHeader marks the response of a relaying node that did not forward the request. Its value says why.
 	notSentHeader = "X-Oprc-Not-Sent"
 )
 
@@ -38,7 +39,7 @@ func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
 	return via{h, site.Node}.RoundTrip(r)
 }
 
-func (t *held) roundTrip(r *http.Request) (*http.Response, error) {
+func (t *openTunnel) roundTrip(r *http.Request) (*http.Response, error) {
 	switch checked := r.Header.Get(tunnel.KubectlHeader); {
 	case t == nil, checked != "" && checked != t.id:
 		return nil, tunnel.ErrNoAgent
@@ -57,9 +58,10 @@ func servesUpgrade(path string) bool {
 	return path == tunnel.PingPath || path == tunnel.GuardPath || strings.HasPrefix(path, tunnel.KubernetesPath+"/")
 }
 
-// isOutside reports whether a path names another namespace than the agent's. An operator can write any namespace into
-// a cluster's document, and the agent of a site that consents to kubectl could act there.
-func (t *held) isOutside(path string) bool {
+// isOutside reports whether a Kubernetes API path names a namespace other than the agent's. Such requests are refused:
+// an operator can write any namespace into a cluster's document, and the agent of a site that consents to kubectl has
+// the rights to act there.
+func (t *openTunnel) isOutside(path string) bool {
 	_, rest, namesOne := strings.Cut(path, "/namespaces/")
 	namespace, _, _ := strings.Cut(rest, "/")
 	return namesOne && namespace != t.namespace
@@ -98,7 +100,7 @@ func (h *Hub) dialRelay(_ context.Context, node string) (net.Conn, error) {
 	return boundConn{conn, context.AfterFunc(h.life, func() { _ = conn.Close() })}, nil
 }
 
-// boundConn is a connection that also ends with the hub.
+// boundConn is a connection that is also closed when the hub stops.
 type boundConn struct {
 	net.Conn
 	release func() bool
@@ -113,25 +115,25 @@ func (c boundConn) Close() error {
 // caller must have authenticated that node.
 func (h *Hub) ServeRelay(conn net.Conn) { tunnel.Serve(h.life, conn, http.HandlerFunc(h.pass)) }
 
-// AcceptRelay is ServeRelay for a request on the API's port, whose sender is not known yet.
+// AcceptRelay authenticates a node that has connected to the API's port, and then calls ServeRelay.
 func (h *Hub) AcceptRelay(conn net.Conn, key string) {
 	if h.deps.Accept == nil {
 		return
 	}
 	select {
-	case h.strangers <- struct{}{}:
+	case h.unauthenticatedRelays <- struct{}{}:
 	default:
 		return
 	}
 	conn, err := h.deps.Accept(conn, key)
-	if <-h.strangers; err == nil {
+	if <-h.unauthenticatedRelays; err == nil {
 		h.ServeRelay(conn)
 	}
 }
 
 func (h *Hub) pass(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == holdingPath {
-		h.answerHolding(w, r.Host)
+	if r.URL.Path == tunnelStatePath {
+		h.serveTunnelState(w, r.Host)
 		return
 	}
 	out := r.Clone(r.Context())
@@ -152,7 +154,7 @@ func (h *Hub) pass(w http.ResponseWriter, r *http.Request) {
 		w.Header().Del(notSentHeader)
 		w.Header().Del("Connection") // with it, a site could close the connection that all sites share
 		w.WriteHeader(response.StatusCode)
-		err = tunnel.Stream(w, response.Body)
+		err = tunnel.StreamResponse(w, response.Body)
 	}
 	if err != nil {
 		panic(http.ErrAbortHandler) // this resets the stream, so that the caller can't take a part for the whole

@@ -11,31 +11,34 @@ import (
 )
 
 const (
-	// congestedAfter exceeds the round trip of a satellite, with the delay that the transfer of a guard adds.
+	// congestedAfter is the ping time above which a link counts as congested. It exceeds the round trip of a satellite
+	// link plus the delay that a transfer from a guard adds.
 	congestedAfter = 1500 * time.Millisecond
-	// holdingPath asks another node for a holding. holdingTimeout is how long that node may take.
-	holdingPath, holdingTimeout = "/holding", time.Second
+	// tunnelStatePath is the path at which another node serves its tunnelState for a cluster. tunnelStateTimeout is how
+	// long that node may take.
+	tunnelStatePath, tunnelStateTimeout = "/holding", time.Second
 )
 
-// holding is what a node says about the tunnel of one cluster.
-type holding struct {
-	Holds bool `json:"holds"`
-	// Busy means that a transfer is arriving.
+// tunnelState is what a node reports about its tunnel to one cluster.
+type tunnelState struct {
+	Connected bool `json:"holds"`
+	// Busy means that a large transfer from the site is in progress.
 	Busy bool `json:"busy,omitempty"`
 }
 
-func (h *Hub) holding(cluster string) holding {
+func (h *Hub) tunnelStateOf(cluster string) tunnelState {
 	t := h.tunnelOf(cluster)
-	return holding{t != nil, t != nil && t.meter.isBusy()}
+	return tunnelState{t != nil, t != nil && t.meter.isBusy()}
 }
 
-func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {
-	_ = json.NewEncoder(w).Encode(h.holding(cluster)) // the caller treats a lost answer like a lost node
+func (h *Hub) serveTunnelState(w http.ResponseWriter, cluster string) {
+	_ = json.NewEncoder(w).Encode(h.tunnelStateOf(cluster)) // the caller treats a lost answer like a lost node
 }
 
-// Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing
-// about the site, because a transfer fills its link.
-func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
+// AgentStatus returns the status of a site's agent after a health probe; answered says whether the site answered that
+// probe. excused means that a failed probe says nothing about the site, because a transfer saturates its link, or
+// because its record can't be read.
+func (h *Hub) AgentStatus(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
 	site, err := h.record(ctx, cluster)
 	if err != nil {
 		return status, true
@@ -47,22 +50,23 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 	if answered || site.Tunnel == "" {
 		return status, false
 	}
-	var there holding
+	var there tunnelState
 	if site.Node == h.deps.Node {
-		there = h.holding(cluster)
+		there = h.tunnelStateOf(cluster)
 	} else {
-		ctx, cancel := context.WithTimeout(ctx, holdingTimeout)
+		ctx, cancel := context.WithTimeout(ctx, tunnelStateTimeout)
 		defer cancel()
-		// A node that does not answer holds no tunnel.
-		_ = tunnel.Site{Cluster: cluster, Through: via{h, site.Node}}.Ask(ctx, http.MethodGet, holdingPath, nil, &there)
+		// The error is ignored: a node that does not respond is treated as holding no tunnel.
+		_ = tunnel.Site{Cluster: cluster, Transport: via{h, site.Node}}.DoJSON(ctx, http.MethodGet, tunnelStatePath, nil, &there)
 	}
-	status.Connected = there.Holds
+	status.Connected = there.Connected
 	return status, there.Busy && h.isCongested(ctx, cluster)
 }
 
-// isCongested reports whether even the agent's own answer is late. If it is not, the link is no excuse for the CRM.
+// isCongested reports whether even a ping of the agent times out. If the ping is quick, the link is not the reason why
+// the CRM's probe failed.
 func (h *Hub) isCongested(ctx context.Context, cluster string) bool {
 	ctx, cancel := context.WithTimeout(ctx, congestedAfter)
 	defer cancel()
-	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) != nil && ctx.Err() != nil
+	return tunnel.Site{Cluster: cluster, Transport: h}.DoJSON(ctx, http.MethodGet, tunnel.PingPath, nil, nil) != nil && ctx.Err() != nil
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An operator may replace the API's certificates only when all agents have stored the new authority. So the site's
-// record says which authorities its agent has confirmed.
+// An operator may replace the API's certificates only after all agents have stored the new CA certificate. So each
+// site's record says which CA certificates its agent has confirmed.
 
-// trustInterval is how often an agent is told the time.
+// trustInterval is how often an agent is sent the CA certificates and the current time.
 const trustInterval = time.Hour
 
-// digestOf identifies a text of authorities. It is empty if there are none.
+// digestOf returns a short hash of CA certificates in PEM form, or "" if there are none.
 func digestOf(authorities string) string {
 	if authorities == "" {
 		return ""
@@ -25,13 +25,14 @@ func digestOf(authorities string) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(authorities)))
 }
 
-// sendTrust tells an agent the authorities and the time, and returns when to do so again.
+// sendTrust sends an agent the CA certificates and the current time, and records which certificates it has confirmed.
+// It returns how long to wait before sending them again.
 func (h *Hub) sendTrust(ctx context.Context, admitted *Admission, through http.RoundTripper) time.Duration {
 	asking, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	told := tunnel.Trust{Authorities: h.Authorities(), Time: time.Now()}
 	confirmed, again := digestOf(told.Authorities), trustInterval
-	if err := (tunnel.Site{Cluster: admitted.cluster, Through: through}).Ask(asking, http.MethodPut, tunnel.TrustPath, told, nil); err != nil {
+	if err := (tunnel.Site{Cluster: admitted.cluster, Transport: through}).DoJSON(asking, http.MethodPut, tunnel.TrustPath, told, nil); err != nil {
 		if ctx.Err() != nil {
 			return again
 		}

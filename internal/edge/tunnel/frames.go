@@ -2,8 +2,9 @@ package tunnel
 
 import "net"
 
-// CheckFrames shows the header of each frame that a site sends to check, before the reader gets the whole of it.
-// check returns the length of the frame's payload, or an error that ends the connection.
+// CheckFrames wraps a connection from a site, and calls check with the header of each incoming frame before the reader
+// has received all of that header. check returns the length of the frame's payload, or an error that closes the
+// connection.
 func CheckFrames(conn net.Conn, headerBytes int, check func(header []byte) (payload int, err error)) net.Conn {
 	return &frames{Conn: conn, header: make([]byte, headerBytes), check: check}
 }
@@ -11,7 +12,8 @@ func CheckFrames(conn net.Conn, headerBytes int, check func(header []byte) (payl
 type frames struct {
 	net.Conn
 	check func([]byte) (int, error)
-	// header has the first filled bytes of the next frame's header. skip is the rest of the current payload.
+	// header is the buffer for the next frame's header, and filled is how many of its bytes have arrived. skip is how
+	// many bytes of the current payload are still to come.
 	header       []byte
 	filled, skip int
 }

@@ -17,13 +17,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// handshakeTimeout includes the node's wait for a leader, and its ping of an earlier agent.
+// handshakeTimeout limits the WebSocket handshake. It covers the node's wait for a leader, and the node's ping of an
+// agent that is already connected for the same site.
 const handshakeTimeout = 20 * time.Second
 
 // Dial opens a WebSocket to the API at a URL, with the dialer, proxy and TLS settings of a transport. A node's
 // refusal is a *model.Error.
 func Dial(ctx context.Context, like *http.Transport, server, protocol string, header http.Header) (*Socket, error) {
-	// The library heeds only the deadline of a context once it is connected.
+	// Once connected, the WebSocket library heeds only a context's deadline, and not its cancellation. So close the
+	// connection if ctx ends during the handshake.
 	keep := func() bool { return false }
 	defer func() { keep() }()
 	dialer := websocket.Dialer{Proxy: like.Proxy, TLSClientConfig: like.TLSClientConfig, Subprotocols: []string{protocol}, HandshakeTimeout: handshakeTimeout}
@@ -63,14 +65,16 @@ func Accept(conn net.Conn, protocol, key string) (net.Conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	// The library gives a pong only a second, and would break a connection whose downlink is full.
+	// The library's default ping handler allows only a second to write the pong, which would break a connection whose
+	// link to the site is saturated.
 	socket.SetPingHandler(func(data string) error {
 		return socket.WriteControl(websocket.PongMessage, []byte(data), time.Now().Add(pingAfter+pingTimeout))
 	})
 	return &Socket{Conn: socket}, nil
 }
 
-// hijacked gives a connection to the library, which calls no other method if it has an Error function.
+// hijacked is an http.ResponseWriter that only hands a connection to the WebSocket library. The library calls no method
+// but Hijack as long as Upgrader.Error is set.
 type hijacked struct {
 	http.ResponseWriter
 	conn net.Conn

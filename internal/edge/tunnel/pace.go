@@ -12,23 +12,26 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// One streamWindow takes 8 s at 256 kbit/s, and all other answers would wait behind it. So an agent sends the answers
-// for kubectl in rounds. A round ends with a ping of the WebSocket, whose pong says that the link has carried it.
+// One HTTP/2 stream window (streamWindow) takes 8 s to send at 256 kbit/s, and all other responses would wait behind
+// it. So an agent sends the responses for kubectl in small batches, called rounds. A round ends with a WebSocket ping,
+// whose pong confirms that the round has crossed the link.
 
 const (
-	// freeBytes of each answer are outside the rounds, so that a short one never waits.
+	// freeBytes is how many bytes at the start of each response are sent without pacing, so that a short response never
+	// waits.
 	freeBytes = 2 << 10
 	// A round has as many bytes as the link carries in roundTime, within these limits.
 	minRound, maxRound = 4 << 10, 1 << 20
 	roundTime          = 250 * time.Millisecond
-	// longestTrip is the round trip of the farthest link. A longer one comes from the queue of another transfer.
-	longestTrip = time.Second
+	// maxRoundTripTime is the highest round-trip time that is expected of an idle link. A longer one is caused by
+	// queueing behind another transfer.
+	maxRoundTripTime = time.Second
 )
 
-// Pace wraps the handler of an agent's tunnel, so that its answers for kubectl leave room on the link. Call it before
-// the first Read. ctx must end with the tunnel.
+// Pace wraps the handler of an agent's tunnel, so that responses for kubectl leave bandwidth for other traffic. Call it
+// before the first Read. ctx must end with the tunnel.
 func (t *Socket) Pace(ctx context.Context, handler http.Handler) http.Handler {
-	p := &pacer{socket: t, closed: ctx.Done(), pong: make(chan struct{}, 1), turn: make(chan struct{}, 1), trip: longestTrip}
+	p := &pacer{socket: t, closed: ctx.Done(), pong: make(chan struct{}, 1), lock: make(chan struct{}, 1), trip: maxRoundTripTime}
 	t.SetPongHandler(func(round string) error {
 		if round == strconv.FormatInt(p.round.Load(), 10) {
 			wait.Wake(p.pong)
@@ -43,27 +46,27 @@ func (t *Socket) Pace(ctx context.Context, handler http.Handler) http.Handler {
 	})
 }
 
-// pacer shares the rounds of one tunnel among its answers.
+// pacer divides each round (a batch of bytes that a pong confirms) among the kubectl responses of one tunnel.
 type pacer struct {
 	socket *Socket
 	closed <-chan struct{}
 	round  atomic.Int64
 	pong   chan struct{}
 
-	// turn guards the fields below. It serves the answers in the order of their arrival.
-	turn chan struct{}
-	// These describe the present round.
+	// lock guards the fields below. It is a channel, so that waiting responses get it in order of arrival.
+	lock chan struct{}
+	// These fields describe the current round: its size in bytes, the bytes that may still be sent, and its start.
 	size, left int
 	began      time.Time
 	// trip is the shortest wait for a pong so far.
 	trip time.Duration
 }
 
-// take waits until some of the wanted bytes may be sent, and returns how many. The caller writes after its turn,
-// so a client that does not read holds up no other.
+// take waits until some of the wanted bytes may be sent, and returns how many. The caller writes them after take has
+// released the lock, so a client that does not read blocks no other client.
 func (p *pacer) take(wanted int) int {
-	p.turn <- struct{}{}
-	defer func() { <-p.turn }()
+	p.lock <- struct{}{}
+	defer func() { <-p.lock }()
 	if p.left == 0 {
 		p.nextRound()
 	}
@@ -72,8 +75,9 @@ func (p *pacer) take(wanted int) int {
 	return taken
 }
 
-// nextRound waits until the present round has arrived. A quiet stream proves nothing of the link, and its long rounds
-// lead to small ones.
+// nextRound waits for the pong that confirms the current round, and sizes the next round by how long the current one
+// took. A stream with little data has slow rounds, so its rounds shrink; that is intended, because it proves nothing
+// about the link's capacity.
 func (p *pacer) nextRound() {
 	asked, round := time.Now(), strconv.FormatInt(p.round.Add(1), 10)
 	_ = p.socket.WriteControl(websocket.PingMessage, []byte(round), time.Time{}) // the next write fails too
@@ -89,7 +93,7 @@ func (p *pacer) nextRound() {
 	p.began = time.Now()
 }
 
-// pacedAnswer writes only the bytes that its pacer has allowed.
+// pacedAnswer is an http.ResponseWriter that writes only as fast as its pacer allows.
 type pacedAnswer struct {
 	http.ResponseWriter
 	pacer   *pacer
@@ -112,5 +116,5 @@ func (a *pacedAnswer) Write(data []byte) (written int, _ error) {
 	return written, nil
 }
 
-// Unwrap serves http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (a *pacedAnswer) Unwrap() http.ResponseWriter { return a.ResponseWriter }

@@ -1,8 +1,8 @@
 // Package tunnel is the protocol between a site's agent and the nodes.
 //
-// The agent opens a WebSocket to any node. Inside it, the roles are reversed: the node is the client of an
-// HTTP/2 connection, and the agent is the server. So a site can only answer. Agents are upgraded rarely:
-// every later release must speak what this file describes, and may only add to it.
+// The agent opens a WebSocket to any node. Inside it, the roles are reversed: the node is the client of an HTTP/2
+// connection, and the agent is the server. So a site can only respond to requests. Agents are upgraded rarely, so every
+// later release must speak the protocol in this file, and may only add to it.
 package tunnel
 
 import "time"
@@ -12,54 +12,57 @@ const (
 	Path = "/api/v1/tunnel"
 	// AgentProtocol is the subprotocol of an agent's WebSocket.
 	AgentProtocol = "agent.v1.oprc-pm"
-	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.Trouble, and closes the WebSocket.
+	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.KubernetesError, and closes the WebSocket.
 	ReportProtocol = "report.v1.oprc-pm"
-	// RelayProtocol is the subprotocol between nodes that have no port for each other.
+	// RelayProtocol is the subprotocol for relaying between nodes that have no cluster port, because they share an
+	// etcd.
 	RelayProtocol = "relay.v1.oprc-pm"
 	// HelloHeader holds the agent's Hello, as JSON.
 	HelloHeader = "X-Oprc-Agent"
-	// KubectlHeader marks an admin's request, and names the tunnel whose record has allowed it. The agent paces its
-	// answer with pings of the WebSocket, which the node must answer.
+	// KubectlHeader marks an admin's kubectl request. Its value is the id of the tunnel for which the site's consent
+	// was checked. The agent paces the response with WebSocket pings, which the node must answer.
 	KubectlHeader = "X-Oprc-Kubectl"
 )
 
-// The requests of a node.
+// The paths that an agent serves to the nodes, inside the tunnel.
 const (
 	// PingPath answers a GET with 204.
 	PingPath = "/ping"
 	// TrustPath takes a PUT of a Trust.
 	TrustPath = "/trust"
-	// ModulesPath and a module's id take a PUT without a body. The agent then fetches the module in the
-	// background, and answers with a Module at once.
+	// ModulesPath, followed by a module's id, accepts a PUT without a body. The agent responds at once with a Module,
+	// and fetches the module in the background.
 	ModulesPath = "/modules/"
-	// KubernetesPath is the prefix of requests that go on to the API server.
+	// KubernetesPath is the prefix of requests that the agent forwards to the Kubernetes API server.
 	KubernetesPath = "/kubernetes"
-	// CRMStream takes a POST. After status 200, the two bodies are a connection to the CRM.
-	CRMStream = "/streams/crm"
-	// UpgradeStream is the same for an HTTP/1.1 connection that serves KubernetesPath. Port-forwards need it.
-	UpgradeStream = "/streams/upgrade"
+	// CRMStreamPath accepts a POST. After status 200, the request body and the response body form a two-way connection
+	// to the CRM.
+	CRMStreamPath = "/streams/crm"
+	// UpgradeStreamPath is like CRMStreamPath, but opens an HTTP/1.1 connection that serves KubernetesPath.
+	// Port-forwards need it, because they upgrade the connection.
+	UpgradeStreamPath = "/streams/upgrade"
 )
 
 // MaxHelloUnits limits Hello.Units.
 const MaxHelloUnits = 32
 
-// Hello introduces an agent. The node believes it only as far as the site itself is concerned.
+// Hello introduces an agent to a node. The node trusts it only for facts about the agent's own site.
 type Hello struct {
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`
-	// Process is random, and the same in all connections of one process.
-	Process      string `json:"process"`
+	// ProcessID is a random id of the agent's process. It is the same in all connections of that process.
+	ProcessID    string `json:"process"`
 	Namespace    string `json:"namespace"`
 	NamespaceUID string `json:"namespace_uid"`
-	// Units names some ClassRuntimes of the namespace.
+	// Units holds the names of up to MaxHelloUnits ClassRuntime resources in the agent's namespace.
 	Units []string `json:"units,omitempty"`
-	// Trouble is why the agent can't read its Kubernetes.
-	Trouble string `json:"trouble,omitempty"`
+	// KubernetesError says why the agent can't read its Kubernetes, or is empty.
+	KubernetesError string `json:"trouble,omitempty"`
 }
 
-// Trust is what an agent needs to verify the certificates that nodes will show in the future.
+// Trust is what an agent needs to verify the certificates that nodes will present in the future.
 type Trust struct {
-	// Authorities are certificates in PEM form.
+	// Authorities holds CA certificates in PEM form.
 	Authorities string `json:"authorities"`
 	// Time is the node's clock.
 	Time time.Time `json:"time"`
@@ -69,7 +72,7 @@ type Trust struct {
 type Module struct {
 	// URL is where data grids get the module. It is empty until the agent has all of it.
 	URL string `json:"url,omitempty"`
-	// Percent is how much has arrived.
+	// Percent is how much of the module the agent has downloaded.
 	Percent int `json:"percent,omitempty"`
 	// Failure is why the last attempt to fetch the module failed.
 	Failure string `json:"failure,omitempty"`
@@ -77,5 +80,5 @@ type Module struct {
 	Unusable bool `json:"unusable,omitempty"`
 }
 
-// CachePath comes before the id in a Module's URL.
+// CachePath is the path prefix under which an agent serves its cached modules. The module's id follows it.
 const CachePath = "/oprc-pm/modules/"

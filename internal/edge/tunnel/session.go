@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// streamWindow is how much of one stream may be under way. At 2 Mbit/s, an export thus delays a probe by
-	// a second at most.
+	// streamWindow is the HTTP/2 flow-control window of one stream. At 2 Mbit/s, an export thus delays a health probe
+	// by a second at most.
 	streamWindow = 256 << 10
-	// Each side pings after pingAfter of silence, which keeps NAT and proxies open. It ends the connection if
-	// no answer comes within pingTimeout.
+	// Each side sends a ping after pingAfter of silence, which keeps the connection alive through NATs and proxies. It
+	// closes the connection if no reply comes within pingTimeout.
 	pingAfter, pingTimeout = 20 * time.Second, 10 * time.Second
-	// frameSize is the smallest that HTTP/2 allows. Each stream keeps a buffer of this size.
+	// frameSize is the smallest maximum frame size that HTTP/2 allows. Each stream keeps a buffer of this size.
 	frameSize      = 16 << 10
 	maxHeaderBytes = 64 << 10
 )
@@ -27,14 +27,15 @@ func settings() (*http.Protocols, *http.HTTP2Config) {
 	protocols.SetUnencryptedHTTP2(true) // the connection below has the encryption
 	return &protocols, &http.HTTP2Config{
 		MaxReadFrameSize: frameSize, MaxReceiveBufferPerStream: streamWindow,
-		// Many sites share the connection between two nodes. The stalled streams of one must not use it up.
+		// These limits are high because many sites share the connection between two nodes. The stalled streams of one
+		// site must not exhaust it.
 		MaxReceiveBufferPerConnection: 1 << 30, MaxConcurrentStreams: 1 << 16,
 		SendPingTimeout: pingAfter, PingTimeout: pingTimeout,
 	}
 }
 
-// NewTransport returns the client for connections whose other end runs Serve. dial gets the host of a
-// request's URL.
+// NewTransport returns an HTTP/2 client transport for connections whose other end runs Serve. dial is called with the
+// host of a request's URL.
 func NewTransport(dial func(ctx context.Context, host string) (net.Conn, error)) *http.Transport {
 	t := &http.Transport{MaxConnsPerHost: 1, MaxResponseHeaderBytes: maxHeaderBytes, DisableCompression: true}
 	t.Protocols, t.HTTP2 = settings()
@@ -45,15 +46,16 @@ func NewTransport(dial func(ctx context.Context, host string) (net.Conn, error))
 	return t
 }
 
-// Serve answers the requests of one connection, in HTTP/2 or HTTP/1.1, until it or ctx ends. It then cancels the
-// requests, and waits for their handlers.
+// Serve serves the requests of one connection, in HTTP/2 or HTTP/1.1, until the connection or ctx ends. It then cancels
+// the requests, and waits for their handlers.
 func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
-	handler, join := Joinable(handler)
-	// The requests end only after the connection, so that the peer never takes a canceled one for an answer.
+	handler, join := TrackRequests(handler)
+	// The requests are canceled only after the connection has closed, so that the peer never mistakes the output of a
+	// canceled handler for a complete response.
 	requests, cancel := context.WithCancel(context.Background())
-	listener := ListenOn(conn)
+	listener := NewSingleConnListener(conn)
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
-	// Pings begin only with HTTP/2, so a peer that never sends a request needs a limit of its own.
+	// Pings begin only once the peer speaks HTTP/2, so a peer that never sends a request needs a separate timeout.
 	silent := time.AfterFunc(pingAfter+pingTimeout, func() { _ = listener.Close() })
 	defer silent.Stop()
 	server := &http.Server{MaxHeaderBytes: maxHeaderBytes, ErrorLog: log.New(io.Discard, "", 0)}
@@ -69,9 +71,9 @@ func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
 	join()
 }
 
-// Joinable wraps a handler, because a closed http.Server does not wait for its requests. join waits for those that
-// have begun, and aborts all later ones.
-func Joinable(handler http.Handler) (_ http.Handler, join func()) {
+// TrackRequests wraps a handler so that the caller can wait for its requests, which a closed http.Server does not do.
+// join waits for the requests that have begun, and aborts all later ones.
+func TrackRequests(handler http.Handler) (_ http.Handler, join func()) {
 	var mu sync.Mutex // guards isClosed, and the start of a request
 	var isClosed bool
 	var running sync.WaitGroup
@@ -96,19 +98,21 @@ func Joinable(handler http.Handler) (_ http.Handler, join func()) {
 	}), join
 }
 
-// Watched is a connection that tells when it is closed. A failed write closes it, because the rest of a
-// frame would be missing.
-type Watched struct {
+// CloseNotifyConn is a connection that closes the channel Closed when it is closed. A failed write closes the
+// connection, because the rest of a frame would be missing.
+type CloseNotifyConn struct {
 	net.Conn
 	Closed chan struct{}
 	once   sync.Once
 }
 
-// Watch wraps a connection.
-func Watch(conn net.Conn) *Watched { return &Watched{Conn: conn, Closed: make(chan struct{})} }
+// NewCloseNotifyConn wraps conn in a CloseNotifyConn.
+func NewCloseNotifyConn(conn net.Conn) *CloseNotifyConn {
+	return &CloseNotifyConn{Conn: conn, Closed: make(chan struct{})}
+}
 
 // Write implements net.Conn.
-func (w *Watched) Write(p []byte) (int, error) {
+func (w *CloseNotifyConn) Write(p []byte) (int, error) {
 	n, err := w.Conn.Write(p)
 	if err != nil {
 		_ = w.Close()
@@ -117,7 +121,7 @@ func (w *Watched) Write(p []byte) (int, error) {
 }
 
 // Close implements net.Conn.
-func (w *Watched) Close() (err error) {
+func (w *CloseNotifyConn) Close() (err error) {
 	w.once.Do(func() {
 		err = w.Conn.Close()
 		close(w.Closed)
@@ -125,30 +129,32 @@ func (w *Watched) Close() (err error) {
 	return err
 }
 
-// OneConn is a listener that ends with its only connection.
-type OneConn struct {
-	*Watched
+// SingleConnListener is a net.Listener that yields one existing connection, and closes when that connection closes.
+type SingleConnListener struct {
+	*CloseNotifyConn
 	accepted bool
 }
 
-// ListenOn returns a listener for a connection.
-func ListenOn(conn net.Conn) *OneConn { return &OneConn{Watched: Watch(conn)} }
+// NewSingleConnListener returns a listener whose first Accept returns conn.
+func NewSingleConnListener(conn net.Conn) *SingleConnListener {
+	return &SingleConnListener{CloseNotifyConn: NewCloseNotifyConn(conn)}
+}
 
 // Addr implements net.Listener.
-func (l *OneConn) Addr() net.Addr { return l.LocalAddr() }
+func (l *SingleConnListener) Addr() net.Addr { return l.LocalAddr() }
 
 // Accept implements net.Listener.
-func (l *OneConn) Accept() (net.Conn, error) {
+func (l *SingleConnListener) Accept() (net.Conn, error) {
 	if l.accepted {
 		<-l.Closed
 		return nil, net.ErrClosed
 	}
 	l.accepted = true
-	return l.Watched, nil
+	return l.CloseNotifyConn, nil
 }
 
-// Stream sends the header of an answer, and then each part of its body as soon as that is read.
-func Stream(w http.ResponseWriter, body io.Reader) error {
+// StreamResponse flushes the response header, and then copies body to w, flushing after each read.
+func StreamResponse(w http.ResponseWriter, body io.Reader) error {
 	out := flushing{w}
 	if _, err := out.Write(nil); err != nil {
 		return err

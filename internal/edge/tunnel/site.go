@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// maxAnswerBytes limits an answer that the agent itself composes.
+// maxAnswerBytes limits the size of a response that the agent itself composes, as opposed to one that it forwards.
 const maxAnswerBytes = 4 << 10
 
 // NotSentError says why a request did not reach the CRM or the Kubernetes of a site.
@@ -28,30 +28,30 @@ const (
 	ErrBusy     NotSentError = "too many requests to the site are open"
 )
 
-// ErrUnknownPath is the answer of an agent that is older than a request.
+// ErrUnknownPath means that the agent does not know the requested path, because it runs an older release.
 var ErrUnknownPath = errors.New("the agent answers with status 404")
 
-// Site makes a node's requests to one agent.
+// Site is a node's client for the agent of one site.
 type Site struct {
 	Cluster string
-	// Through carries a request to the agent of the cluster that is its host. If it is nil, no agent is
+	// Transport sends a request to the agent of the cluster that the request's host names. If it is nil, no agent is
 	// connected.
-	Through http.RoundTripper
+	Transport http.RoundTripper
 }
 
-// RoundTrip sends a request to the agent. It ignores the host, so that no redirect can lead elsewhere.
+// RoundTrip sends a request to the agent. It replaces the request's host, so that no redirect can lead elsewhere.
 func (s Site) RoundTrip(r *http.Request) (*http.Response, error) {
-	if s.Through == nil {
+	if s.Transport == nil {
 		return nil, ErrNoAgent
 	}
 	request, address := *r, *r.URL // Clone would also copy the header, which no transport changes
 	address.Scheme, address.Host = "http", s.Cluster
 	request.URL, request.Host = &address, s.Cluster
-	return s.Through.RoundTrip(&request)
+	return s.Transport.RoundTrip(&request)
 }
 
-// Ask sends a request with a JSON body, and decodes the answer. in and out may be nil.
-func (s Site) Ask(ctx context.Context, method, path string, in, out any) error {
+// DoJSON sends a request with in as its JSON body, and decodes the response into out. in and out may be nil.
+func (s Site) DoJSON(ctx context.Context, method, path string, in, out any) error {
 	var body bytes.Buffer
 	if in != nil {
 		if err := json.NewEncoder(&body).Encode(in); err != nil {
@@ -84,15 +84,15 @@ func (s Site) send(ctx context.Context, method, path string, body io.Reader) (*h
 
 // DialContext connects to the site's CRM, whatever the address.
 func (s Site) DialContext(ctx context.Context, _, _ string) (net.Conn, error) {
-	return s.open(ctx, CRMStream)
+	return s.open(ctx, CRMStreamPath)
 }
 
-// DialUpgrade opens a connection for one request to Kubernetes that switches the protocol.
+// DialUpgrade opens a connection for one Kubernetes request that upgrades the protocol, such as a port-forward.
 func (s Site) DialUpgrade(ctx context.Context, _, _ string) (net.Conn, error) {
-	return s.open(ctx, UpgradeStream)
+	return s.open(ctx, UpgradeStreamPath)
 }
 
-// open starts a stream. As with any dialer, ctx limits only the start.
+// open starts a two-way stream to a path of the agent. As with any dialer, ctx limits only the start.
 func (s Site) open(ctx context.Context, path string) (net.Conn, error) {
 	life, cancel := context.WithCancel(context.Background())
 	body, writer := io.Pipe()
@@ -117,7 +117,8 @@ func (s Site) open(ctx context.Context, path string) (net.Conn, error) {
 	return &stream{Reader: response.Body, Writer: writer, end: end}, nil
 }
 
-// stream is the two bodies of a request, as a net.Conn. It has no deadlines; gRPC and SPDY do not need them.
+// stream presents the request body and the response body of one HTTP/2 request as a net.Conn. It has no deadlines; gRPC
+// and SPDY do not need them.
 type stream struct {
 	io.Reader
 	io.Writer

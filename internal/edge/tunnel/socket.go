@@ -8,11 +8,11 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// goodbyeTimeout is how long Close waits for the peer.
+// goodbyeTimeout is how long Close may take to send the WebSocket close message.
 const goodbyeTimeout = time.Second
 
-// Socket is the stream of bytes that the messages of a WebSocket carry, as a net.Conn. client-go
-// has such a type, but its package links all core types of Kubernetes, a twentieth of the image.
+// Socket is a net.Conn that carries a byte stream in WebSocket messages. client-go has such a type, but its package
+// links all core types of Kubernetes, which would make up a twentieth of the container image.
 type Socket struct {
 	*websocket.Conn
 	// rest is the unread part of the current message, or nil.
@@ -45,7 +45,8 @@ func (t *Socket) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Close says goodbye first, or else an API server would log an error.
+// Close sends a WebSocket close message before it closes the connection. A Kubernetes API server would otherwise log an
+// error.
 func (t *Socket) Close() error {
 	_ = t.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(goodbyeTimeout))
 	return t.Conn.Close()

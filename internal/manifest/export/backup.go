@@ -11,29 +11,29 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// EachAsked reads and verifies a backup, and calls fn for each document that users created. It
-// skips clusters from the nodes' configuration, and deployments that are being deleted. Nothing is
-// verified until EachAsked has returned.
-func EachAsked(source io.Reader, fn func(Asked) error) (backup.Header, error) {
-	return eachAsked(source, fn, func(string, []byte) error { return nil })
+// EachUserDocument reads and verifies a backup, and calls fn for each document that users created. It skips clusters
+// from the nodes' configuration, and deployments that are being deleted. The backup is known to be intact only once
+// EachUserDocument has returned, so fn may see unverified data.
+func EachUserDocument(source io.Reader, fn func(UserDocument) error) (backup.Header, error) {
+	return eachUserDocument(source, fn, func(string, []byte) error { return nil })
 }
 
-// Asked is a document that a user created.
-type Asked struct {
+// UserDocument is a document that a user created.
+type UserDocument struct {
 	Kind storage.Kind
 	Name string
 	// Project is the document's project. It is "" for the default project and for clusters.
 	Project string
-	// Needs lists the packages that the document needs.
-	Needs []string
-	// Unfinished means that it is a deployment whose rollout is not complete.
-	Unfinished bool
+	// RequiredPackages lists the packages that the document needs.
+	RequiredPackages []string
+	// RolloutUnfinished means that the document is a deployment whose rollout is not complete.
+	RolloutUnfinished bool
 	// Text holds the user-written fields, as JSON. It is valid until the next document.
 	Text []byte
 }
 
-// eachAsked is like EachAsked, but also passes each key and value to see.
-func eachAsked(source io.Reader, fn func(Asked) error, see func(key string, value []byte) error) (backup.Header, error) {
+// eachUserDocument is like EachUserDocument, but also passes each key and value to see.
+func eachUserDocument(source io.Reader, fn func(UserDocument) error, see func(key string, value []byte) error) (backup.Header, error) {
 	var text []byte
 	return backup.Read(source, func(key, value []byte) error {
 		if err := see(string(key), value); err != nil {
@@ -44,7 +44,7 @@ func eachAsked(source io.Reader, fn func(Asked) error, see func(key string, valu
 		if !ok {
 			return nil
 		}
-		a, keep, err := asked(kind, value)
+		a, keep, err := parseUserDocument(kind, value)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", key, err)
 		}
@@ -69,9 +69,9 @@ var kindOfPrefix = map[string]storage.Kind{
 	storage.DeploymentPrefix: storage.KindDeployment, storage.RuntimeStatePrefix: storage.KindRuntimeState,
 }
 
-// asked returns what only the parsed document tells, and whether it is part of the users' desired
-// state.
-func asked(kind storage.Kind, document []byte) (a Asked, keep bool, err error) {
+// parseUserDocument parses a document, and returns the fields of UserDocument that depend on its content. keep is true
+// if the document is part of the users' desired state.
+func parseUserDocument(kind storage.Kind, document []byte) (a UserDocument, keep bool, err error) {
 	switch kind {
 	case storage.KindCluster:
 		cluster, err := model.ParseCluster(document)
@@ -80,13 +80,13 @@ func asked(kind storage.Kind, document []byte) (a Asked, keep bool, err error) {
 		d, err := model.ParseDeployment(document)
 		replaces := d.Revision > 1 || d.ClustersDiffer() // a first revision replaces nothing
 		unfinished := replaces && d.RolloutStatus != nil && d.RolloutStatus.Phase != model.RolloutComplete
-		return Asked{Needs: []string{d.PackageName}, Unfinished: unfinished}, d.DeletionRequestedAt == nil, err
+		return UserDocument{RequiredPackages: []string{d.PackageName}, RolloutUnfinished: unfinished}, d.DeletionRequestedAt == nil, err
 	case storage.KindRuntimeState:
 		state, err := model.ParseRuntimeState(document)
 		return a, state.Cluster == "", err
 	case storage.KindPackage:
 		pkg, err := model.ParsePackage(document)
-		return Asked{Needs: pkg.Dependencies}, true, err
+		return UserDocument{RequiredPackages: pkg.Dependencies}, true, err
 	}
 	return a, true, nil
 }
@@ -101,22 +101,22 @@ func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, e
 	see := func(key string, value []byte) error {
 		var record storage.Publications
 		if name, is := strings.CutPrefix(key, storage.PublicationsPrefix); is && json.Unmarshal(value, &record) == nil && len(record.All) > 0 {
-			documents.Publishing = append(documents.Publishing, name)
+			documents.WithPublications = append(documents.WithPublications, name)
 		}
 		if inProjects {
 			return found.see(key, value)
 		}
 		return nil
 	}
-	h, err := eachAsked(source, func(a Asked) error {
+	h, err := eachUserDocument(source, func(a UserDocument) error {
 		if inProjects && a.Kind != storage.KindCluster {
 			found.of(a.Project)
 			a.Text = InProject(a.Project, a.Text)
 		}
-		if a.Unfinished {
-			documents.Unfinished = append(documents.Unfinished, a.Name)
+		if a.RolloutUnfinished {
+			documents.UnfinishedRollouts = append(documents.UnfinishedRollouts, a.Name)
 		}
-		return documents.Add(a.Kind, a.Name, a.Needs, a.Text)
+		return documents.Add(a.Kind, a.Name, a.RequiredPackages, a.Text)
 	}, see)
 	documents.Projects = found.sorted()
 	if err == nil {

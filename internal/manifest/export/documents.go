@@ -12,14 +12,16 @@ import (
 // kind depends only on earlier ones.
 var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindDeployment, storage.KindRuntimeState}
 
-// Documents holds any number of documents. Close it after use. It is not safe for concurrent use.
+// Documents holds any number of documents, with their text in a temporary file once it is large. Close it after use. It
+// is not safe for concurrent use.
 type Documents struct {
-	// Projects lists the described projects, if any.
+	// Projects lists the projects that the export describes, if any.
 	Projects []model.DescribedProject
-	// Unfinished lists the deployments of a backup whose rollouts are not complete.
-	Unfinished []string
-	// Publishing has the keys of the deployments with publications, which an export lacks.
-	Publishing []string
+	// UnfinishedRollouts lists the deployments of a backup whose rollouts are not complete.
+	UnfinishedRollouts []string
+	// WithPublications lists the keys of the deployments that have publications. An export does not include
+	// publications.
+	WithPublications []string
 
 	lists map[storage.Kind][]Entry
 	text  spool
@@ -28,10 +30,10 @@ type Documents struct {
 // Entry is the part of a document that is kept in memory.
 type Entry struct {
 	Name string
-	// Needs lists the packages that the document needs: a package's dependencies, or a deployment's
-	// package, which its collections may follow.
-	Needs []string
-	// Size is the length of its text.
+	// RequiredPackages lists the packages that must be stored before the document: a package's dependencies, or a
+	// deployment's package, from which the deployment's collections may be derived.
+	RequiredPackages []string
+	// Size is the length of the document's text, in bytes.
 	Size int
 	at   int64
 }
@@ -45,7 +47,7 @@ func (d *Documents) Add(kind storage.Kind, name string, needs []string, text []b
 	if d.lists == nil {
 		d.lists = map[storage.Kind][]Entry{}
 	}
-	d.lists[kind] = append(d.lists[kind], Entry{Name: name, Needs: needs, Size: len(text), at: at})
+	d.lists[kind] = append(d.lists[kind], Entry{Name: name, RequiredPackages: needs, Size: len(text), at: at})
 	return nil
 }
 
@@ -94,8 +96,8 @@ func (d *Documents) Each(kind storage.Kind, fn func(name string, text []byte) er
 	return nil
 }
 
-// Twice returns KIND/NAME for each document that appears more than once.
-func (d *Documents) Twice() []string {
+// Duplicates returns KIND/NAME for each document that appears more than once.
+func (d *Documents) Duplicates() []string {
 	var twice []string
 	seen := map[string]int{}
 	for _, p := range d.Projects {
@@ -129,7 +131,7 @@ func KindName(kind storage.Kind) string {
 // Order puts each package after its dependencies. A dependency cycle is an error.
 func (d *Documents) Order() error {
 	list := d.lists[storage.KindPackage]
-	order, err := DependencyOrder(len(list), func(i int) (string, []string) { return list[i].Name, list[i].Needs })
+	order, err := DependencyOrder(len(list), func(i int) (string, []string) { return list[i].Name, list[i].RequiredPackages })
 	if err != nil {
 		return err
 	}
@@ -143,8 +145,8 @@ func (d *Documents) Order() error {
 	return nil
 }
 
-// DependencyOrder sorts the positions 0 to n-1 so that each package comes after its dependencies
-// among them, and otherwise keeps the order.
+// DependencyOrder returns the indexes 0 to n-1 of a list of packages, ordered so that each package comes after its
+// dependencies in the list. It otherwise keeps the order. of returns the package at an index.
 func DependencyOrder(n int, of func(i int) (name string, dependencies []string)) ([]int, error) {
 	const (
 		untouched = iota

@@ -15,7 +15,7 @@ func TestReportedStatesAreNotExported(t *testing.T) {
 		stamp + "\n" + `"key":"u","status":"on"}`:                    true,
 		stamp + `"cluster":"a",` + "\n" + `"key":"u","status":"on"}`: false,
 	} {
-		if _, keep, err := asked(storage.KindRuntimeState, []byte(document)); keep != want || err != nil {
+		if _, keep, err := parseUserDocument(storage.KindRuntimeState, []byte(document)); keep != want || err != nil {
 			t.Errorf("%s: kept %t, %v, want %t", document, keep, err, want)
 		}
 	}

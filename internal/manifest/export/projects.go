@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// projects collects a backup's project data, key by key.
+// projects collects the limits and grants of each project while the keys of a backup are read.
 type projects map[string]*model.DescribedProject
 
 // of returns the data collected for a project; "" means the default project.
@@ -59,7 +59,7 @@ func (p projects) sorted() []model.DescribedProject {
 	return list
 }
 
-// InProject inserts the project as the first member of a document.
+// InProject inserts the field "project" at the start of a document's JSON.
 func InProject(project string, text []byte) []byte {
 	project = cmp.Or(project, model.DefaultProject)
 	return append(append([]byte("{"), storage.ProjectMembers(project)...), append([]byte(","), text[1:]...)...)

@@ -14,8 +14,8 @@ import (
 // MaxDocumentBytes limits the size of one document in a stream.
 const MaxDocumentBytes = 64 << 20
 
-// Reader splits a stream of YAML documents at their marks, without parsing the content, and checks
-// whether an export is intact.
+// Reader splits a YAML stream into documents at the markers "---" and "...", without parsing the content. It also
+// checks whether an export is intact.
 type Reader struct {
 	in *bufio.Reader
 	// line and index are the numbers of the latest line and document, starting at 1.
@@ -23,13 +23,14 @@ type Reader struct {
 	// next is the first line of the next document, which was read along with the previous one.
 	next []byte
 
-	// exported is true if the stream begins as an export. promised is true if its header also says
-	// that documents end with marks.
-	exported, promised bool
-	// found counts the documents since the last closing line. Exports may be concatenated.
+	// exported is true if the stream begins with the header of an export. expectsEndMarks is true if that header also
+	// says that each document ends with "...".
+	exported, expectsEndMarks bool
+	// found counts the documents since the last closing line ("# end of export"). There may be several such lines,
+	// because exports may be concatenated.
 	found int
-	// closed is true if only comments follow a closing line. wrong describes a closing line whose
-	// count was incorrect.
+	// closed is true if a closing line has been read, and only comments have followed it. wrong describes a closing
+	// line whose count was incorrect.
 	closed bool
 	wrong  string
 	cut    bool
@@ -40,18 +41,18 @@ type Document struct {
 	Text []byte
 	// Index is the document's number, and Line is where its text begins. Both start at 1.
 	Index, Line int
-	// Old is true if the document comes from an earlier release's export.
-	Old bool
+	// FromOldExport is true if the document comes from an earlier release's export.
+	FromOldExport bool
 }
 
-// End describes how a stream ended.
-type End struct {
-	// Cut is true if the last document is visibly truncated.
-	Cut bool
-	// Doubt explains why documents may be missing. It is empty if the stream is an intact export.
-	Doubt string
-	// Exported is true if the stream begins or ends as an export.
-	Exported bool
+// StreamEnd describes how a stream ended.
+type StreamEnd struct {
+	// Truncated is true if the last document is visibly truncated.
+	Truncated bool
+	// Warning explains why documents may be missing. It is empty if the stream is an intact export.
+	Warning string
+	// IsExport is true if the stream begins with the header of an export, or ends with its closing line.
+	IsExport bool
 }
 
 // NewReader reads a stream of documents.
@@ -130,15 +131,15 @@ func (r *Reader) Next() (Document, error) {
 			r.closed = false
 		}
 		r.index++
-		return Document{Text: d.text, Index: r.index, Line: first, Old: r.exported && !r.promised}, nil
+		return Document{Text: d.text, Index: r.index, Line: first, FromOldExport: r.exported && !r.expectsEndMarks}, nil
 	}
 }
 
 // End reports how the stream ended, once Next has returned io.EOF.
-func (r *Reader) End() End {
-	end := End{Cut: r.cut, Doubt: r.wrong, Exported: r.exported || r.closed}
+func (r *Reader) End() StreamEnd {
+	end := StreamEnd{Truncated: r.cut, Warning: r.wrong, IsExport: r.exported || r.closed}
 	if r.wrong == "" && !r.closed {
-		end.Doubt = "it does not end with the number of its documents, so some may be missing"
+		end.Warning = "it does not end with the number of its documents, so some may be missing"
 	}
 	return end
 }
@@ -171,10 +172,11 @@ func (r *Reader) readLine(d *document) ([]byte, error) {
 	}
 }
 
-// comment checks for an export's comment lines, and reports whether this was the closing line.
+// comment handles a comment line, which may be the header or the closing line of an export. It reports whether this was
+// the closing line.
 func (r *Reader) comment(text string, d *document) bool {
-	if text == promise {
-		r.promised = true
+	if text == endMarkNotice {
+		r.expectsEndMarks = true
 	}
 	r.exported = r.exported || headerLine.MatchString(text)
 	closing := closingLine.FindStringSubmatch(text)
@@ -192,11 +194,11 @@ func (r *Reader) comment(text string, d *document) bool {
 	return true
 }
 
-// finish decides, at the end of the stream, whether the last document is complete. Exports end with
-// a line break.
+// finish decides, at the end of the stream, whether the last document is truncated. An intact export ends with a line
+// break.
 func (r *Reader) finish(d *document, line []byte) {
 	withinLine := len(line) > 0 && line[len(line)-1] != '\n'
-	r.cut = r.cut || d.filled && !d.closed && !d.counted && (r.promised || r.exported && withinLine)
+	r.cut = r.cut || d.filled && !d.closed && !d.counted && (r.expectsEndMarks || r.exported && withinLine)
 }
 
 // isMarker reports whether a line is a YAML marker, possibly followed by content.

@@ -11,7 +11,7 @@ import (
 )
 
 // readAll returns the documents of a stream, as INDEX@LINE and what is between the marks.
-func readAll(t *testing.T, text string) ([]string, End) {
+func readAll(t *testing.T, text string) ([]string, StreamEnd) {
 	t.Helper()
 	r := NewReader(strings.NewReader(text))
 	var got []string
@@ -59,7 +59,7 @@ func TestReaderCutsAtMarks(t *testing.T) {
 func TestReaderSeesWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	const earlier = "# cluster 3f at index 12\n---\nname: a\n---\nname: b\n"
-	const export = "# cluster 3f at index 12\n" + promise + "\n---\nname: a\n...\n---\nname: b\n...\n# end of export: 2 documents\n"
+	const export = "# cluster 3f at index 12\n" + endMarkNotice + "\n---\nname: a\n...\n---\nname: b\n...\n# end of export: 2 documents\n"
 	for name, test := range map[string]struct {
 		text  string
 		cut   bool
@@ -80,7 +80,7 @@ func TestReaderSeesWhatIsMissing(t *testing.T) {
 		"joined, the second cut":    {export + export[:strings.Index(export, "# end")], false, "does not end with the number"},
 	} {
 		_, end := readAll(t, test.text)
-		if end.Cut != test.cut || !strings.Contains(end.Doubt, test.doubt) || (end.Doubt == "") != (test.doubt == "") {
+		if end.Truncated != test.cut || !strings.Contains(end.Warning, test.doubt) || (end.Warning == "") != (test.doubt == "") {
 			t.Errorf("%s: got %+v, want cut %v and doubt %q", name, end, test.cut, test.doubt)
 		}
 	}
@@ -88,11 +88,11 @@ func TestReaderSeesWhatIsMissing(t *testing.T) {
 	// one.
 	for n := range len(export) - len("s\n") {
 		_, end := readAll(t, export[:n])
-		if end.Doubt == "" {
+		if end.Warning == "" {
 			t.Errorf("the first %d of %d bytes pass for the whole", n, len(export))
 		}
 		last := export[:n][strings.LastIndex(export[:n], "name:")+1:]
-		if within := strings.Contains(export[:n], "name:") && !strings.Contains(last, "..."); within && !end.Cut {
+		if within := strings.Contains(export[:n], "name:") && !strings.Contains(last, "..."); within && !end.Truncated {
 			t.Errorf("the first %d bytes end within a document, and it is not seen:\n%s", n, export[:n])
 		}
 	}

@@ -13,7 +13,7 @@ const maxInMemory = 4 << 20
 // spool holds text that is written once and then read in any order. It uses memory, and a temporary
 // file once the text is large.
 type spool struct {
-	// memory holds the text after the first flushed bytes, which are in file.
+	// memory holds the end of the text. The first flushed bytes of the text are in file.
 	memory  []byte
 	file    *os.File
 	flushed int64

@@ -12,12 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// The marks of an export, as lines.
+// The marker and comment lines that frame the documents of an export.
 const (
 	beginMark = "---"
 	endMark   = "..."
-	// promise states that documents end with endMark. Exports of earlier releases lack it.
-	promise = `# Each document ends with "...", and the export with their number.`
+	// endMarkNotice states that documents end with endMark. Exports of earlier releases lack it.
+	endMarkNotice = `# Each document ends with "...", and the export with their number.`
 	// closingFormat takes the number of documents with its noun, such as "1 document".
 	closingFormat = "# end of export: %s"
 )
@@ -27,13 +27,13 @@ var (
 	closingLine = regexp.MustCompile(`^# end of export: (\d+) documents?$`)
 )
 
-// ClosingLine is the last line of an export of n documents.
+// ClosingLine returns the last line of an export of n documents.
 func ClosingLine(n int) string { return fmt.Sprintf(closingFormat, model.Counted(n, "document")) }
 
 // Write writes documents as an export. h is the header of the backup that they came from.
 func Write(w io.Writer, h backup.Header, documents *Documents) error {
 	out := bufio.NewWriterSize(w, 1<<16) // keeps the first error
-	_, _ = fmt.Fprintf(out, "# cluster %s at index %d\n%s\n", h.ClusterID, h.Index, promise)
+	_, _ = fmt.Fprintf(out, "# cluster %s at index %d\n%s\n", h.ClusterID, h.Index, endMarkNotice)
 	write := func(label string, document any) error {
 		yaml, err := model.MarshalYAML(document)
 		if err != nil {

@@ -104,11 +104,11 @@ func TestRunAndRestore(t *testing.T) {
 		// A cluster that starts with these destinations begins with this state.
 		fresh := newStore(t, 0)
 		f := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
-		if f.Undecided(t.Context()) == "" {
+		if f.NotReadyReason(t.Context()) == "" {
 			t.Error("a fresh node is ready before anything was restored")
 		}
-		f.RunInitial(t.Context())
-		if f.Undecided(t.Context()) != "" || !f.Hold(t.Context()) {
+		f.RunInitialRestore(t.Context())
+		if f.NotReadyReason(t.Context()) != "" || !f.WaitForInitialState(t.Context()) {
 			t.Error("the node is not ready after the restore")
 		}
 		var names []string
@@ -130,7 +130,7 @@ func TestRunAndRestore(t *testing.T) {
 		}
 		before := content(t, fresh)
 		again := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
-		again.RunInitial(t.Context())
+		again.RunInitialRestore(t.Context())
 		if got := content(t, fresh); got != before {
 			t.Error("what people had deleted was restored again")
 		}
@@ -207,7 +207,7 @@ func TestRetention(t *testing.T) {
 			}
 		}
 		now := time.Now().UTC()
-		at := func(ago time.Duration) string { return now.Add(-ago).Format(destination.NameTime) }
+		at := func(ago time.Duration) string { return now.Add(-ago).Format(destination.NameTimeLayout) }
 		old := fmt.Sprintf("oprc-%s-%s-5.backup", id, at(100*time.Hour))
 		recent := []string{
 			fmt.Sprintf("oprc-%s-%s-6.backup", id, at(3*time.Hour)), fmt.Sprintf("oprc-%s-%s-7.backup", id, at(2*time.Hour)),
@@ -216,7 +216,7 @@ func TestRetention(t *testing.T) {
 		others := []string{
 			fmt.Sprintf("oprc-OTHER-%s-5.backup", at(1000*time.Hour)),
 			// Of a clock that is ahead: newer than what was just made.
-			fmt.Sprintf("oprc-%s-%s-9.backup", id, now.Add(time.Hour).Format(destination.NameTime)),
+			fmt.Sprintf("oprc-%s-%s-9.backup", id, now.Add(time.Hour).Format(destination.NameTimeLayout)),
 		}
 		for _, name := range append(append([]string{old}, recent...), others...) {
 			put(name)
@@ -367,7 +367,7 @@ func TestSchedule(t *testing.T) {
 		pass(2 * time.Minute)
 		overdue("0", "after a backup was made again")
 		stop()
-		if got, want := reasons(t, s), []string{ReasonFailed, ReasonFailed, ReasonRecovered}; !slices.Equal(got, want) {
+		if got, want := reasons(t, s), []string{ReasonBackupFailed, ReasonBackupFailed, ReasonBackupRecovered}; !slices.Equal(got, want) {
 			t.Errorf("events of both leaders: %v, want %v", got, want)
 		}
 		if files, err := d.List(t.Context()); err != nil || len(files) != 3 {
@@ -460,7 +460,7 @@ func TestScheduleBesideADestinationThatFails(t *testing.T) {
 			if d.made != 3 {
 				t.Errorf("with another one that fails (listed: %t) %d backups were made in two hours and a half, want 3", listed, d.made)
 			}
-			if got := reasons(t, s); !slices.Equal(got, []string{ReasonFailed}) {
+			if got := reasons(t, s); !slices.Equal(got, []string{ReasonBackupFailed}) {
 				t.Errorf("events: %v", got)
 			}
 		})
@@ -485,7 +485,7 @@ func TestNewLeaderTellsThatBackupsAreMadeAgain(t *testing.T) {
 			done.Wait()
 			<-time.After(2 * time.Hour)
 		}
-		if got, want := reasons(t, s), []string{ReasonFailed, ReasonRecovered}; !slices.Equal(got, want) {
+		if got, want := reasons(t, s), []string{ReasonBackupFailed, ReasonBackupRecovered}; !slices.Equal(got, want) {
 			t.Errorf("events of the leaders: %v, want %v", got, want)
 		}
 	})
@@ -498,7 +498,7 @@ func TestScheduleAfterAClockThatWasAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, 1)
 		d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
-		ahead := destination.FileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1}, destination.Unmarked)
+		ahead := destination.FileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1}, destination.TriggerExplicit)
 		if err := d.Put(t.Context(), ahead, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 			t.Fatal(err)
 		}
@@ -567,8 +567,8 @@ func TestNothingConfigured(t *testing.T) {
 		t.Errorf("run: %v", err)
 	}
 	m.Lead(t.Context(), 1)
-	m.RunInitial(t.Context())
-	if m.Undecided(t.Context()) != "" {
+	m.RunInitialRestore(t.Context())
+	if m.NotReadyReason(t.Context()) != "" {
 		t.Error("a node that restores nothing is not ready")
 	}
 }

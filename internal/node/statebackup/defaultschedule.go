@@ -12,19 +12,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The first start of a control plane restores the newest backup, whoever has made it. So a backup of a reinstalled,
-// nearly empty control plane would hide the real ones. This file says when a backup that nobody has asked for may
-// be made.
+// At its first start, a control plane restores the newest backup, whichever control plane created that backup. A backup
+// of a reinstalled, nearly empty control plane would therefore hide the valuable older backups from such a restore.
+// This file decides when it is safe to create a backup that no operator has asked for.
 
 const (
-	// DefaultInterval is the time between two backups of the default schedule.
+	// DefaultInterval is the time between two backups if no operator has configured a schedule.
 	DefaultInterval = time.Hour
-	// beginLook is how often a node looks whether the default schedule may begin.
-	beginLook = 5 * time.Second
+	// defaultScheduleCheckInterval is how often a node checks whether the backups of the default schedule may begin.
+	defaultScheduleCheckInterval = 5 * time.Second
 )
 
-// awaitsDocuments reports whether the control plane has nothing to back up, and has never had a backup. It also
-// does that if it can't tell.
+// awaitsDocuments reports whether the control plane has no documents to back up and no backup of its own at any
+// destination. It also returns true if the store cannot be read.
 func (m *Manager) awaitsDocuments(ctx context.Context) bool {
 	what, err := storage.Query(ctx, m.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsDocuments)
 	return err != nil || what == "" && !slices.ContainsFunc(m.deps.Destinations, func(d destination.Destination) bool {
@@ -37,12 +37,14 @@ func (m *Manager) isOwn(f destination.File) bool {
 	return f.ClusterID == m.deps.Store.Status().ClusterID
 }
 
-// hidingNothing returns those of the wanted destinations at which a new backup would hide no other. If it leaves one
-// out, it returns either the backup of another control plane that is the cause, or an error.
+// safeDestinations returns the wanted destinations at which a new backup would not hide another control plane's backup
+// from a restore. If it leaves a destination out, it also returns the cause: either the other control plane's backup or
+// an error.
 //
-// A destination that already has a backup of this control plane is never left out, so several control planes can
-// share one. All others wait together, because a restore takes the newest backup of all destinations.
-func (m *Manager) hidingNothing(ctx context.Context, wanted []destination.Destination) (allowed []destination.Destination, foreign *candidate, _ error) {
+// A destination that already has a backup of this control plane is never left out, so several control planes can share
+// a destination. The remaining destinations are all allowed or all left out, because a restore takes the newest backup
+// across all destinations.
+func (m *Manager) safeDestinations(ctx context.Context, wanted []destination.Destination) (allowed []destination.Destination, foreign *candidate, _ error) {
 	var begun, fresh []destination.Destination
 	for _, d := range m.deps.Destinations {
 		files, _ := d.List(ctx) // foreignNewest tells of a failure
@@ -59,8 +61,8 @@ func (m *Manager) hidingNothing(ctx context.Context, wanted []destination.Destin
 	return slices.DeleteFunc(begun, func(d destination.Destination) bool { return !slices.Contains(wanted, d) }), foreign, err
 }
 
-// foreignNewest returns the newest backup at some destinations, if it is of another control plane, from which this
-// one was not restored.
+// foreignNewest returns the newest backup at the given destinations if another control plane created it, unless this
+// control plane was restored from that other control plane. Otherwise it returns nil.
 func (m *Manager) foreignNewest(ctx context.Context, destinations []destination.Destination) (*candidate, error) {
 	all, err := m.candidates(ctx, destinations, slog.New(slog.DiscardHandler))
 	if len(all) == 0 {
@@ -78,8 +80,9 @@ func (m *Manager) foreignNewest(ctx context.Context, destinations []destination.
 	return &all[0], nil
 }
 
-// isOrigin reports whether a backup is of the control plane from which a restore came. The state of a node in memory
-// has no id, so only the restored backup itself is known then.
+// isOrigin reports whether the backup f was created by the control plane whose state was restored here. A node that
+// keeps its state in memory has no cluster id, so in that case only the restored backup itself can be recognized, by
+// its index.
 func isOrigin(f destination.File, restored storage.Restored) bool {
 	if restored.FromCluster == "" {
 		return restored.ID != "" && f.Index == restored.FromIndex
@@ -87,7 +90,8 @@ func isOrigin(f destination.File, restored storage.Restored) bool {
 	return f.ClusterID == restored.FromCluster
 }
 
-// Warning says why the default schedule does not begin, or returns "".
+// Warning returns a message that explains why the backups of the default schedule have not begun, or "" if there is
+// nothing to report.
 func (m *Manager) Warning() string {
 	if warning := m.warning.Load(); warning != nil && m.times.Load().IsDefault {
 		return *warning
@@ -95,15 +99,15 @@ func (m *Manager) Warning() string {
 	return ""
 }
 
-// KeepWarning keeps Warning up to date, until ctx ends or nothing holds the default schedule back. Every node runs
-// it, because any of them may be asked for the health of the control plane.
-func (m *Manager) KeepWarning(ctx context.Context) {
-	for len(m.deps.Destinations) > 0 && m.Hold(ctx) {
+// RunWarningUpdates keeps the result of Warning up to date, until ctx ends or nothing blocks the default schedule any
+// more. Every node runs it, because any node may be asked for the health of the control plane.
+func (m *Manager) RunWarningUpdates(ctx context.Context) {
+	for len(m.deps.Destinations) > 0 && m.WaitForInitialState(ctx) {
 		if !m.deps.Store.Status().Ready {
 			wait.For(ctx, initialPause)
 			continue
 		}
-		allowed, foreign, _ := m.hidingNothing(ctx, m.deps.Destinations) // the leader tells of a destination that fails
+		allowed, foreign, _ := m.safeDestinations(ctx, m.deps.Destinations) // the leader tells of a destination that fails
 		switch {
 		case foreign != nil:
 			m.warning.Store(new(fmt.Sprintf("the state is not backed up each hour, because the newest backup in %s, %s, is of another control plane, "+
@@ -114,6 +118,6 @@ func (m *Manager) KeepWarning(ctx context.Context) {
 				return
 			}
 		}
-		wait.For(ctx, beginLook)
+		wait.For(ctx, defaultScheduleCheckInterval)
 	}
 }

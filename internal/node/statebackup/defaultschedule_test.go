@@ -23,7 +23,7 @@ func lead(t *testing.T, m *Manager) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var done sync.WaitGroup
 	done.Go(func() { m.Lead(ctx, 1) })
-	done.Go(func() { m.KeepWarning(ctx) })
+	done.Go(func() { m.RunWarningUpdates(ctx) })
 	stop = func() {
 		cancel()
 		done.Wait()
@@ -34,14 +34,14 @@ func lead(t *testing.T, m *Manager) (stop func()) {
 }
 
 // wantAfter lets time pass, and then counts the backups of a store that have a mark.
-func wantAfter(t *testing.T, pause time.Duration, d destination.Destination, s *memory.Store, kind destination.Mark, want int) {
+func wantAfter(t *testing.T, pause time.Duration, d destination.Destination, s *memory.Store, kind destination.Trigger, want int) {
 	t.Helper()
 	<-time.After(pause)
 	synctest.Wait()
 	files, err := d.List(t.Context())
 	got := 0
 	for _, f := range files {
-		if f.Mark == kind && f.ClusterID == s.Status().ClusterID {
+		if f.Trigger == kind && f.ClusterID == s.Status().ClusterID {
 			got++
 		}
 	}
@@ -73,11 +73,11 @@ func TestDefaultScheduleBeginsWithTheFirstPackage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, d := newStore(t, 0), destination.NewDirectory(t.TempDir())
 		lead(t, newManager(t, s, byDefault, d))
-		wantAfter(t, 2*time.Hour, d, s, destination.MarkHourly, 0)
+		wantAfter(t, 2*time.Hour, d, s, destination.TriggerHourly, 0)
 		putPackage(t, s)
-		wantAfter(t, 10*time.Second, d, s, destination.MarkHourly, 1)
-		wantAfter(t, 59*time.Minute, d, s, destination.MarkHourly, 1)
-		wantAfter(t, 2*time.Minute, d, s, destination.MarkHourly, 2)
+		wantAfter(t, 10*time.Second, d, s, destination.TriggerHourly, 1)
+		wantAfter(t, 59*time.Minute, d, s, destination.TriggerHourly, 1)
+		wantAfter(t, 2*time.Minute, d, s, destination.TriggerHourly, 2)
 	})
 }
 
@@ -92,8 +92,8 @@ func TestHourlyBackupsPushOutNoOthers(t *testing.T) {
 		for night := range 4 {
 			<-time.After(time.Minute)
 			runNow(t, m)
-			wantAfter(t, 5*time.Hour, d, s, destination.Unmarked, min(night+1, 3))
-			wantAfter(t, 0, d, s, destination.MarkHourly, 3)
+			wantAfter(t, 5*time.Hour, d, s, destination.TriggerExplicit, min(night+1, 3))
+			wantAfter(t, 0, d, s, destination.TriggerHourly, 3)
 		}
 	})
 }
@@ -120,16 +120,16 @@ func TestDefaultScheduleHidesNoOtherControlPlane(t *testing.T) {
 			putSite(t, s, storage.Site{Token: "a"})
 			<-time.After(time.Minute)
 			putSite(t, s, storage.Site{})
-			wantAfter(t, 10*time.Minute, d, s, destination.MarkHourly, 0)
-			wantAfter(t, 0, second, s, destination.MarkHourly, 0)
-			wantAfter(t, 0, d, s, destination.MarkRevocation, 0)
+			wantAfter(t, 10*time.Minute, d, s, destination.TriggerHourly, 0)
+			wantAfter(t, 0, second, s, destination.TriggerHourly, 0)
+			wantAfter(t, 0, d, s, destination.TriggerRevocation, 0)
 			if got := m.Warning(); !strings.Contains(got, kept) {
 				t.Errorf("the warning is %q, want one that names %s", got, kept)
 			}
 			runNow(t, m)
 			<-time.After(time.Minute)
 			runNow(t, former) // a control plane that shares the destination stops nothing
-			wantAfter(t, time.Hour, d, s, destination.MarkHourly, 1)
+			wantAfter(t, time.Hour, d, s, destination.TriggerHourly, 1)
 			if got := m.Warning(); got != "" {
 				t.Errorf("the warning stays: %s", got)
 			}
@@ -144,9 +144,9 @@ func TestDefaultScheduleGoesOnAfterARestore(t *testing.T) {
 		runNow(t, newManager(t, newStore(t, 5), nil, d))
 		s := newStore(t, 0)
 		m := newManager(t, s, func(c *Config) { byDefault(c); c.RestoreIfEmpty = true }, d)
-		m.RunInitial(t.Context())
+		m.RunInitialRestore(t.Context())
 		lead(t, m)
-		wantAfter(t, 10*time.Second, d, s, destination.MarkHourly, 1)
+		wantAfter(t, 10*time.Second, d, s, destination.TriggerHourly, 1)
 		if got := m.Warning(); got != "" {
 			t.Errorf("got the warning %q", got)
 		}

@@ -20,10 +20,10 @@ import (
 // initialPause is the interval at which a node checks whether the first start is over.
 const initialPause = 100 * time.Millisecond
 
-// FirstStart reports whether nothing has ever happened in a control plane: it has no documents, no
-// restore, and no events except those about its nodes. A node may well fail or run low on disk
-// before the newest backup is restored.
-func FirstStart(r storage.Reader) (bool, error) {
+// IsFirstStart reports whether nothing has ever happened in a control plane: it has no documents, has never been
+// restored, and has no events except those about its nodes. Node events are ignored because a node may fail or run low
+// on disk before the newest backup is restored.
+func IsFirstStart(r storage.Reader) (bool, error) {
 	if what, err := storage.HoldsDocuments(r); err != nil || what != "" {
 		return false, err
 	}
@@ -32,7 +32,8 @@ func FirstStart(r storage.Reader) (bool, error) {
 	}
 	first := true
 	err := storage.ListEvents(r, storage.EventQuery{}, func(e model.Event, _ []byte) (bool, error) {
-		// With a higher sequence, earlier events have already been discarded.
+		// A sequence above MaxEvents means that earlier events have already been discarded, so this is not the first
+		// start.
 		first = e.Kind == model.EventAboutNode && e.Sequence <= storage.MaxEvents && !slices.Contains(afterStart, e.Reason)
 		return first, nil
 	})
@@ -40,11 +41,11 @@ func FirstStart(r storage.Reader) (bool, error) {
 }
 
 // afterStart lists the reasons of node events that show that the first start is over.
-var afterStart = []string{ReasonNoBackup, ReasonRestored, ReasonFailed, ReasonRecovered}
+var afterStart = []string{ReasonNoBackup, ReasonRestored, ReasonBackupFailed, ReasonBackupRecovered}
 
-// Undecided returns a reason why this node is not ready if its control plane is starting for the
-// first time and the initial state is not there yet. Otherwise it returns "".
-func (m *Manager) Undecided(ctx context.Context) string {
+// NotReadyReason returns the reason why this node is not ready, if its control plane is starting for the first time and
+// still has to restore the newest backup. Otherwise it returns "".
+func (m *Manager) NotReadyReason(ctx context.Context) string {
 	if !m.cfg.RestoreIfEmpty {
 		return ""
 	}
@@ -56,13 +57,13 @@ func (m *Manager) Undecided(ctx context.Context) string {
 }
 
 func (m *Manager) firstStart(ctx context.Context, consistency storage.Consistency) (first bool, err error) {
-	return storage.Query(ctx, m.deps.Store, storage.ReadOptions{Consistency: consistency}, FirstStart)
+	return storage.Query(ctx, m.deps.Store, storage.ReadOptions{Consistency: consistency}, IsFirstStart)
 }
 
-// Hold blocks until a leader may start its work, which is once the control plane has its initial
+// WaitForInitialState blocks until a leader may start its work, which is once the control plane has its initial
 // state. It returns false if ctx ends first.
-func (m *Manager) Hold(ctx context.Context) bool {
-	for m.Undecided(ctx) != "" {
+func (m *Manager) WaitForInitialState(ctx context.Context) bool {
+	for m.NotReadyReason(ctx) != "" {
 		if !wait.For(ctx, initialPause) {
 			return false
 		}
@@ -70,12 +71,12 @@ func (m *Manager) Hold(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// RunInitial restores the newest backup at the control plane's first start, if this node is the
-// leader. It returns when the first start is over or ctx ends. It must not be part of a leader run,
-// because a restore ends leader runs.
-func (m *Manager) RunInitial(ctx context.Context) {
+// RunInitialRestore restores the newest backup at the control plane's first start, if this node is the leader. It
+// returns when the first start is over or ctx ends. It must not be started as part of the leader's per-term work,
+// because a restore cancels that work.
+func (m *Manager) RunInitialRestore(ctx context.Context) {
 	var failed error
-	for m.Undecided(ctx) != "" {
+	for m.NotReadyReason(ctx) != "" {
 		pause := initialPause
 		if st := m.deps.Store.Status(); st.Role == storage.RoleLeader && st.Ready {
 			if err := m.restoreInitial(ctx); err != nil && ctx.Err() == nil {
@@ -120,15 +121,15 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	for len(left) > 0 {
 		c := left[0]
 		if !c.read {
-			// The file may be named like a different backup. Any error shows up when it is
-			// restored.
+			// The file's name may not match its content, so read the header and sort again. A read error is ignored
+			// here, because it recurs when the file is restored.
 			_ = left[0].readHeader(ctx)
 			m.newestFirst(left)
 			continue
 		}
 		h, lacking, err := m.restoreFrom(ctx, c)
 		if err == nil {
-			m.begun(ctx, ReasonRestored, fmt.Sprintf("the cluster began with %s of %s: cluster %s at index %d", c.file.Name, c.from, h.ClusterID, h.Index))
+			m.reportFirstStart(ctx, ReasonRestored, fmt.Sprintf("the cluster began with %s of %s: cluster %s at index %d", c.file.Name, c.from, h.ClusterID, h.Index))
 			if len(lacking) > 0 {
 				m.deps.Logger.Warn("backup lacks modules: apply or build them again", "name", c.file.Name, "modules", lacking)
 				m.record(ctx, 0, model.Event{Type: model.EventAlarm, Reason: ReasonRestored, Message: fmt.Sprintf(
@@ -138,8 +139,8 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", c.file.Name, err))
 		if _, ok := errors.AsType[*backup.VersionError](err); !backup.Refused(err) || ok {
-			// The backup is not damaged, so falling back to an older one would be wrong. A node of
-			// the release that created it can read it.
+			// The backup is not damaged, so falling back to an older backup would be wrong. If its format version is
+			// unsupported, a node of the release that created the backup can still read it.
 			return errors.Join(errs...)
 		}
 		m.deps.Logger.Error("backup is damaged, trying the previous one", "name", c.file.Name, "err", err)
@@ -148,13 +149,13 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	m.begun(ctx, ReasonNoBackup, "the cluster began empty: there is no backup in "+strings.Join(m.Destinations(), " or ")+
+	m.reportFirstStart(ctx, ReasonNoBackup, "the cluster began empty: there is no backup in "+strings.Join(m.Destinations(), " or ")+
 		". A backup that comes later needs oprc-pm cluster snapshot restore FILE")
 	return nil
 }
 
-// begun reports what the control plane started with.
-func (m *Manager) begun(ctx context.Context, reason, message string) {
+// reportFirstStart logs, and records as an event, whether the control plane started empty or from a backup.
+func (m *Manager) reportFirstStart(ctx context.Context, reason, message string) {
 	m.deps.Logger.Info("first start of the cluster", "result", message)
 	m.record(ctx, 0, model.Event{Type: model.EventNormal, Reason: reason, Message: message})
 }
@@ -182,7 +183,8 @@ func (c *candidate) readHeader(ctx context.Context) error {
 	return err
 }
 
-// candidates returns all backups, regardless of their names, newest first. It tells logger of other files.
+// candidates returns all backups at the destinations, regardless of their file names, newest first. It logs a warning
+// for each file that is not a backup.
 func (m *Manager) candidates(ctx context.Context, destinations []destination.Destination, logger *slog.Logger) ([]candidate, error) {
 	var all []candidate
 	for _, d := range destinations {
@@ -199,7 +201,7 @@ func (m *Manager) candidates(ctx context.Context, destinations []destination.Des
 					logger.Warn("skipping a file: it is not a backup", "destination", d.String(), "name", f.Name)
 					continue
 				case err != nil && !errors.As(err, &damage):
-					// It may be the newest.
+					// The unreadable file may be the newest backup, so it must not be skipped.
 					return nil, fmt.Errorf("%s: %s: %w", d, f.Name, err)
 				}
 			}
@@ -215,8 +217,9 @@ func (m *Manager) candidates(ctx context.Context, destinations []destination.Des
 // changes.
 func (m *Manager) newestFirst(all []candidate) {
 	soon := m.deps.Now().Add(clockSkew)
-	// The highest index of each control plane, according to the backups whose time is not in the
-	// future. If this node's own clock is behind, those are not the latest ones.
+	// reached holds the highest log index of each control plane among the backups whose time is not in the future. If
+	// this node's own clock is behind, the backups that seem to be in the future have higher indexes, and keep their
+	// place in the order.
 	reached := map[string]uint64{}
 	for _, c := range all {
 		if !c.file.CreatedAt.After(soon) {
@@ -252,7 +255,7 @@ func (m *Manager) restoreFrom(ctx context.Context, c candidate) (h backup.Header
 	if err := spool.fill(source); err != nil {
 		return h, nil, err
 	}
-	// The modules go first: once the documents are back, nothing repeats this restore.
+	// Restore the modules first, because nothing retries this restore once the documents are back.
 	if lacking, err = m.restoreModules(ctx, c, spool); err != nil {
 		return h, nil, err
 	}

@@ -38,7 +38,7 @@ func TestInitialRestoreSkipsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	fresh := newStore(t, 0)
-	newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d).RunInitial(t.Context())
+	newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d).RunInitialRestore(t.Context())
 	if _, err := fresh.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
 		if document, err := r.Get(storage.PackageKey("p2")); document == nil {
 			t.Errorf("the backup before the damaged one was not restored: %v", err)
@@ -73,7 +73,7 @@ func TestInitialRestoreTakesAnyName(t *testing.T) {
 			return b.Bytes()
 		}
 		save("oprc-other-20991231T000000Z-99.backup", "first", 4)
-		save(destination.FileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}, destination.Unmarked), "second", 3)
+		save(destination.FileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}, destination.TriggerExplicit), "second", 3)
 		whole := save("pm.backup", "third", 2)
 		put(t, d, "cut", whole[:len(whole)-9])
 		put(t, d, "notes.txt", []byte("hi"))
@@ -82,7 +82,7 @@ func TestInitialRestoreTakesAnyName(t *testing.T) {
 		f := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 		var log bytes.Buffer
 		f.deps.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		f.RunInitial(t.Context())
+		f.RunInitialRestore(t.Context())
 		if !strings.Contains(log.String(), "began with pm.backup of ") {
 			t.Errorf("the newest backup was not restored; log:\n%s", log.String())
 		}
@@ -113,11 +113,11 @@ func TestInitialRestoreThoughANodeWasLost(t *testing.T) {
 	m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 	lost := model.Event{Type: model.EventAlarm, Kind: model.EventAboutNode, Name: "n3", Reason: "VoterLost"}
 	apply(t, fresh, storage.RecordEvents{Events: []model.Event{lost}})
-	if m.Undecided(t.Context()) == "" {
+	if m.NotReadyReason(t.Context()) == "" {
 		t.Error("the cluster begins without its backup")
 	}
-	m.RunInitial(t.Context())
-	if got := reasons(t, fresh); m.Undecided(t.Context()) != "" || !slices.Contains(got, ReasonRestored) {
+	m.RunInitialRestore(t.Context())
+	if got := reasons(t, fresh); m.NotReadyReason(t.Context()) != "" || !slices.Contains(got, ReasonRestored) {
 		t.Errorf("events: %v, want that the backup was restored", got)
 	}
 }
@@ -131,14 +131,14 @@ func TestInitialRestoreWaitsForTheRelease(t *testing.T) {
 	if _, err := newManager(t, newStore(t, 3), nil, d).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	later := filepath.Join(dir, destination.FileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}, destination.Unmarked))
+	later := filepath.Join(dir, destination.FileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}, destination.TriggerExplicit))
 	if err := os.WriteFile(later, fmt.Appendf(nil, "OPRCBKUP%c%100s", backup.Version+1, "what nobody knows yet"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	fresh := newStore(t, 0)
 	m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 	var version *backup.VersionError
-	if err := m.restoreInitial(t.Context()); !errors.As(err, &version) || m.Undecided(t.Context()) == "" {
+	if err := m.restoreInitial(t.Context()); !errors.As(err, &version) || m.NotReadyReason(t.Context()) == "" {
 		t.Errorf("got error %v, want that the node waits; events: %v", err, reasons(t, fresh))
 	}
 }
@@ -156,7 +156,7 @@ func TestInitialRestoreByWrongClocks(t *testing.T) {
 	} {
 		d := destination.NewDirectory(t.TempDir())
 		for index, at := range []time.Time{tt.first, tt.last} {
-			file := destination.FileName("c", backup.Header{CreatedAt: at, Index: uint64(index)}, destination.Unmarked)
+			file := destination.FileName("c", backup.Header{CreatedAt: at, Index: uint64(index)}, destination.TriggerExplicit)
 			if err := d.Put(t.Context(), file, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 				t.Fatal(err)
 			}
@@ -176,14 +176,14 @@ func TestInitialRestoreOfNothing(t *testing.T) {
 	m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 	var log bytes.Buffer
 	m.deps.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	m.RunInitial(t.Context())
+	m.RunInitialRestore(t.Context())
 	for _, want := range []string{"notes.txt", "began empty: there is no backup in " + d.String()} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log does not say %q:\n%s", want, log.String())
 		}
 	}
-	if m.Undecided(t.Context()) != "" || !slices.Equal(reasons(t, fresh), []string{ReasonNoBackup}) {
-		t.Errorf("without any backup: undecided %q, events %v", m.Undecided(t.Context()), reasons(t, fresh))
+	if m.NotReadyReason(t.Context()) != "" || !slices.Equal(reasons(t, fresh), []string{ReasonNoBackup}) {
+		t.Errorf("without any backup: undecided %q, events %v", m.NotReadyReason(t.Context()), reasons(t, fresh))
 	}
 }
 
@@ -199,7 +199,7 @@ func TestInitialRestoreCancelledByAWrite(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			m.RunInitial(t.Context())
+			m.RunInitialRestore(t.Context())
 		}()
 		synctest.Wait()
 		c, err := storage.NewPutPackage(model.Package{Name: "early"}, storage.Upsert, 0)

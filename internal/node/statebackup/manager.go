@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// Config of a Manager.
+// Config holds the settings of a Manager.
 type Config struct {
 	// Schedule can be changed later with Reschedule.
 	Schedule
@@ -27,10 +27,12 @@ type Config struct {
 	Retry time.Duration
 	// RestoreIfEmpty restores the newest backup at a control plane's first start.
 	RestoreIfEmpty bool
-	// Node, Release, Driver and ModuleURL are recorded in the backups. TempDir holds backups in transit.
+	// Node, Release, Driver and ModuleURL are recorded in the header of each backup. TempDir returns the directory for
+	// temporary copies of backups.
 	Node, Release, Driver, ModuleURL string
 	TempDir                          func() (string, error)
-	// LastBackupsFile, unless it is empty, keeps the name of each destination's last backup across restarts.
+	// LastBackupsFile is the path of a file that remembers the name of each destination's last backup across restarts.
+	// If it is empty, the names are kept only in memory.
 	LastBackupsFile string
 }
 
@@ -38,7 +40,8 @@ type Config struct {
 type Schedule struct {
 	// Interval is the time between scheduled backups; 0 turns them off.
 	Interval time.Duration
-	// IsDefault means that no operator has asked for this schedule, see defaultschedule.go.
+	// IsDefault is true for the default schedule, which applies if no operator has configured one. See
+	// defaultschedule.go.
 	IsDefault bool
 	// Count and Age limit how many backups of this control plane are kept at a destination, and for
 	// how long; 0 means no limit. The newest is always kept.
@@ -49,13 +52,13 @@ type Schedule struct {
 // DefaultRetry is the default of Config.Retry.
 const DefaultRetry = time.Minute
 
-// Store is the part of a storage.Store that is backed up.
+// Store is the subset of storage.Store that is needed to create and restore backups.
 type Store interface {
 	backup.Source
 	backup.Target
 }
 
-// Deps of a Manager; Now may be nil.
+// Deps holds the dependencies of a Manager. Now may be nil.
 type Deps struct {
 	Store        Store
 	Modules      ModuleStore
@@ -63,8 +66,8 @@ type Deps struct {
 	Logger       *slog.Logger
 	Metrics      *metrics.Set
 	Now          func() time.Time
-	// Made, if not nil, is called for each backup stored at a destination.
-	Made func(model.StoredBackup)
+	// OnBackupStored, if not nil, is called for each backup stored at a destination.
+	OnBackupStored func(model.StoredBackup)
 }
 
 // Manager creates and restores backups, and maintains the destinations. It is safe for concurrent
@@ -78,7 +81,8 @@ type Manager struct {
 	// a mutex, because a leader that is deposed while waiting for it must be able to stop waiting.
 	running  chan struct{}
 	progress progress
-	// verified holds the copies of modules that were read at the destinations. running guards it.
+	// verified caches which module copies at the destinations have had their hash checked. It is guarded by the running
+	// semaphore.
 	verified map[string]verifiedCopy
 	last     lastBackups
 	// warning is the result of Warning.
@@ -109,7 +113,7 @@ func (m *Manager) Close() {
 	}
 }
 
-// Save writes a backup to w; begin, if not nil, gets its header first.
+// Save writes a backup to w. If begin is not nil, it is called with the backup's header before anything is written.
 func (m *Manager) Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backup.Header) error) error {
 	_, err := m.save(ctx, w, consistency, begin)
 	return err
@@ -187,10 +191,10 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 			continue
 		}
 		if files, err := d.List(ctx); err == nil { // the backup will tell of a destination that fails
-			m.noticeLoss(ctx, d, files)
+			m.warnIfVanished(ctx, d, files)
 		}
 	}
-	made, err := m.runAt(ctx, m.deps.Destinations, destination.Unmarked, true)
+	made, err := m.runAt(ctx, m.deps.Destinations, destination.TriggerExplicit, true)
 	if err != nil {
 		return nil, &model.Error{Code: model.CodeUnavailable, Message: err.Error(), Err: err}
 	}
@@ -198,9 +202,9 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	return made, nil
 }
 
-// runAt creates a backup at each of the given destinations in turn. A failure at one does not
-// affect the others. thorough means that it reads all copies of modules again.
-func (m *Manager) runAt(ctx context.Context, destinations []destination.Destination, kind destination.Mark, thorough bool) ([]model.StoredBackup, error) {
+// runAt creates a backup at each of the given destinations in turn. A failure at one destination does not affect the
+// others. If thorough is true, runAt verifies the stored copies of modules again, even those that it verified recently.
+func (m *Manager) runAt(ctx context.Context, destinations []destination.Destination, kind destination.Trigger, thorough bool) ([]model.StoredBackup, error) {
 	select {
 	case m.running <- struct{}{}:
 		defer func() { <-m.running }()
@@ -224,8 +228,8 @@ func (m *Manager) runAt(ctx context.Context, destinations []destination.Destinat
 			"index", file.Index, "size", file.Size, "dur", time.Since(started))
 		m.last.note(d, file.Name)
 		made = append(made, m.stored(d, file))
-		if m.deps.Made != nil {
-			m.deps.Made(m.stored(d, file))
+		if m.deps.OnBackupStored != nil {
+			m.deps.OnBackupStored(m.stored(d, file))
 		}
 	}
 	return made, errors.Join(errs...)
@@ -233,7 +237,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []destination.Destinat
 
 // runOne creates one backup, reads it back, and removes the backups that exceed the retention
 // limits.
-func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind destination.Mark) (destination.File, error) {
+func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind destination.Trigger) (destination.File, error) {
 	d := &watched{Destination: to, progress: &m.progress, since: m.deps.Now()}
 	read := d.begin(model.BackupReads)
 	dir, err := m.cfg.TempDir()
@@ -245,7 +249,7 @@ func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind d
 		return destination.File{}, err
 	}
 	defer spool.close()
-	// The name depends on the content, so save the content first.
+	// The file name depends on the backup's header, so write the backup to a temporary file first.
 	h, err := m.save(ctx, io.MultiWriter(spool.file, read), storage.Linearizable, nil)
 	if err != nil {
 		return destination.File{}, err
@@ -258,7 +262,7 @@ func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind d
 	if file.Size, err = spool.size(); err != nil {
 		return file, err
 	}
-	// The modules go first, so that a backup that can be seen is complete. If they fail, the
+	// Save the modules first, so that a backup is complete as soon as it is visible. If saving the modules fails, the
 	// documents are still worth saving.
 	unsaved := m.saveModules(ctx, to, spool)
 	err = d.Put(ctx, file.Name, file.Size, func(w io.Writer) error {
@@ -287,15 +291,15 @@ func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind d
 	return file, nil
 }
 
-// readings is the maximum number of attempts to read a backup back.
-const readings = 3
+// maxReadBackAttempts is the maximum number of attempts to read a backup back.
+const maxReadBackAttempts = 3
 
 // verify reads a whole backup and compares it with what was written. The backup counts as bad only
 // after two complete reads that both differ. A read that was cut off, by either side or by the
 // network, proves nothing about the backup.
 func verify(ctx context.Context, d destination.Destination, name string, want backup.Header) (bad bool, err error) {
 	wrong := 0
-	for range readings {
+	for range maxReadBackAttempts {
 		var cut bool
 		if cut, err = readAgain(ctx, d, name, want); err == nil {
 			return false, nil
@@ -343,27 +347,28 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// prune removes this control plane's backups that exceed the retention limits. It keeps newest,
-// which has just been read back. Unless that is whole, it also keeps the newest one that is.
+// prune removes this control plane's backups that exceed the retention limits. It always keeps newest, which has just
+// been read back. whole says whether newest has all its modules. If not, prune also keeps the most recent backup that
+// has them.
 //
-// It counts only the backups with the mark of newest. Other marked ones still expire by their age,
-// because no further one of their kind may ever come.
+// The count limit applies only to backups of the same kind (destination.Trigger) as newest. Hourly and revocation backups
+// of another kind still expire by age, because no further backup of their kind may ever be created.
 func (m *Manager) prune(ctx context.Context, d destination.Destination, newest destination.File, whole bool) error {
 	files, err := d.List(ctx)
 	if err != nil {
 		return err
 	}
 	files = slices.DeleteFunc(files, func(f destination.File) bool {
-		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || destination.NewestFirst(f, newest) < 0 || f.Mark == destination.Unmarked && newest.Mark != destination.Unmarked
+		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || destination.NewestFirst(f, newest) < 0 || f.Trigger == destination.TriggerExplicit && newest.Trigger != destination.TriggerExplicit
 	})
 	slices.SortFunc(files, destination.NewestFirst)
 	times := m.times.Load()
 	count := 1
 	for _, f := range files {
-		if f.Mark == newest.Mark {
+		if f.Trigger == newest.Trigger {
 			count++
 		}
-		tooMany := times.Count > 0 && f.Mark == newest.Mark && count > times.Count
+		tooMany := times.Count > 0 && f.Trigger == newest.Trigger && count > times.Count
 		tooOld := times.Age > 0 && newest.CreatedAt.Sub(f.CreatedAt) > times.Age
 		if !whole {
 			if whole, err = m.isWhole(ctx, d, f); err != nil {

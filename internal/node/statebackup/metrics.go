@@ -32,8 +32,8 @@ type managerMetrics struct {
 	newest atomic.Int64
 }
 
-// intervalsUntilOverdue is the maximum age of the newest backup, in intervals. A full interval has
-// always passed by the time the next backup starts.
+// intervalsUntilOverdue is the age, in backup intervals, above which the newest backup is reported as overdue. It is
+// more than 1 because a full interval has always passed by the time the next backup starts.
 const intervalsUntilOverdue = 2
 
 func newManagerMetrics(set *metrics.Set, interval func() time.Duration, now func() time.Time) *managerMetrics {
@@ -42,7 +42,7 @@ func newManagerMetrics(set *metrics.Set, interval func() time.Duration, now func
 		ok:      set.NewCounter(metricRuns + `{result="ok"}`),
 		failed:  set.NewCounter(metricRuns + `{result="failed"}`),
 		removed: set.NewCounter(metricRemoved), unremoved: set.NewCounter(metricUnremoved),
-		seconds: telemetry.Jobs.Histogram(set, metricSeconds),
+		seconds: telemetry.JobBuckets.Histogram(set, metricSeconds),
 	}
 	set.NewGauge(metricLastSuccess, func() float64 { return float64(m.lastSuccess.Load()) })
 	set.NewGauge(metricLastSize, func() float64 { return float64(m.size.Load()) })

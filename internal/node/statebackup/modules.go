@@ -14,13 +14,15 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// Modules are not in the backup file, because a restore holds that in memory. They lie beside it,
-// named by their hashes, and are never removed: an older backup or a copy of one may need them.
+// WebAssembly modules are not part of the backup file, because a restore holds the whole file in memory. Modules are
+// stored next to the backup, named by their hashes. They are never removed, because an older backup, or a copy of a
+// backup, may need them.
 
 const (
 	// sharedModules is the folder in which a destination keeps the modules of all its backups.
 	sharedModules = "modules"
-	// ownModules follows the name of a saved backup, and gives the folder with its modules.
+	// ownModules is appended to the name of a saved backup file to form the name of the folder with that backup's
+	// modules.
 	ownModules = ".modules"
 )
 
@@ -28,21 +30,21 @@ const (
 type ModuleStore interface {
 	// Open returns a module and its size. It asks the other nodes if this one lacks it.
 	Open(ctx context.Context, id string) (io.ReadCloser, int64, error)
-	// Put stores a module, and refuses content that does not have the id.
+	// Put stores a module. It rejects content whose hash does not match id.
 	Put(ctx context.Context, id string, size int64, module io.Reader) (int64, error)
 }
 
-// ModuleFolders returns where the modules of a backup file may be: first the folder that belongs to
-// the file, then the one that a destination shares.
+// ModuleFolders returns the folders that may hold the modules of a backup file: first the file's own folder, then the
+// folder that all backups at a destination share.
 func ModuleFolders(name string) []string { return []string{name + ownModules, sharedModules} }
 
-// Modules lists the sorted ids of the modules that a backup names. Needed are those without which it is
-// not whole, see modules.Names.Needed.
-type Modules struct{ Named, Needed []string }
+// Modules lists the sorted ids of a backup's modules. Referenced has every module that the backup refers to. Needed has
+// the modules without which the backup is incomplete; see modules.Names.Needed.
+type Modules struct{ Referenced, Needed []string }
 
 // Inspect is backup.Inspect that also returns the modules of a backup.
 func Inspect(r io.Reader) (backup.Header, Modules, error) {
-	var names modules.Names
+	var names modules.References
 	h, err := backup.Read(r, func(key, value []byte) error {
 		names.Add(key, value)
 		return nil
@@ -50,7 +52,7 @@ func Inspect(r io.Reader) (backup.Header, Modules, error) {
 	return h, Modules{names.All(), names.Needed(h.ModuleURL)}, err
 }
 
-// modulesIn returns the modules of the backup in a spool.
+// modulesIn returns the modules that the backup in the temporary file s refers to.
 func modulesIn(s *spool) (Modules, error) {
 	size, err := s.size()
 	if err != nil {
@@ -75,13 +77,14 @@ func sizesIn(ctx context.Context, folder destination.Destination) (map[string]in
 // verifyEvery is how long a module's copy at a destination is trusted, as long as it keeps its size.
 const verifyEvery = 24 * time.Hour
 
-// verifiedCopy is a copy of a module that had the right hash.
+// verifiedCopy records the size of a module's copy at a destination, and when its hash was found to be correct.
 type verifiedCopy struct {
 	size int64
 	at   time.Time
 }
 
-// isIntact reports whether a folder has a module. size is that of its file there, or 0.
+// isIntact reports whether a folder has an undamaged copy of a module. size is the size of the module's file in that
+// folder, or 0 if there is no such file.
 func (m *Manager) isIntact(ctx context.Context, folder destination.Destination, id string, size int64) (bool, error) {
 	key := folder.String() + " " + id
 	if size == 0 || m.verified[key].size == size {
@@ -98,7 +101,7 @@ func (m *Manager) isIntact(ctx context.Context, folder destination.Destination, 
 	return err == nil, err
 }
 
-// checkCopy reads a module in a folder, and compares it with its id.
+// checkCopy reads a module from a folder, and checks that its hash matches its id.
 func checkCopy(ctx context.Context, folder destination.Destination, id string) error {
 	module, err := folder.Open(ctx, moduleName(id))
 	if err != nil {
@@ -111,12 +114,12 @@ func checkCopy(ctx context.Context, folder destination.Destination, id string) e
 	return err
 }
 
-// saveModules copies the modules of a backup that a destination lacks, or has in a damaged copy. A module
-// that the control plane can't supply is an error only if it is needed: a document may name one on
-// another server.
+// saveModules copies a backup's modules to a destination, unless an intact copy is already there. A module that the
+// control plane can't supply is an error only if it is listed in Modules.Needed, because a document may refer to a
+// module on another server.
 func (m *Manager) saveModules(ctx context.Context, d destination.Destination, file *spool) error {
 	found, err := modulesIn(file)
-	if err != nil || len(found.Named) == 0 {
+	if err != nil || len(found.Referenced) == 0 {
 		return err
 	}
 	folder := d.Folder(sharedModules)
@@ -125,7 +128,7 @@ func (m *Manager) saveModules(ctx context.Context, d destination.Destination, fi
 		return err
 	}
 	var lacking []string
-	for _, id := range found.Named {
+	for _, id := range found.Referenced {
 		if intact, err := m.isIntact(ctx, folder, id, present[moduleName(id)]); err != nil {
 			return fmt.Errorf("module %s: %w", id, err)
 		} else if intact {
@@ -150,7 +153,7 @@ func (m *Manager) saveModules(ctx context.Context, d destination.Destination, fi
 	return nil
 }
 
-// isWhole reports whether a destination has a backup with all modules that it needs.
+// isWhole reports whether the backup f is undamaged, and the destination has intact copies of all modules that f needs.
 func (m *Manager) isWhole(ctx context.Context, d destination.Destination, f destination.File) (bool, error) {
 	source, err := d.Open(ctx, f.Name)
 	if err != nil {
@@ -194,7 +197,7 @@ func (m *Manager) restoreModules(ctx context.Context, c candidate, file *spool) 
 	if err != nil {
 		return nil, err
 	}
-	lacking = found.Named
+	lacking = found.Referenced
 	for _, name := range ModuleFolders(c.file.Name) {
 		if len(lacking) == 0 {
 			break

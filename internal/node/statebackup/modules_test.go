@@ -35,9 +35,9 @@ func (s *folderStore) Put(_ context.Context, id string, _ int64, module io.Reade
 // withModules returns a state whose packages name modules, those modules, and their ids.
 func withModules(t *testing.T, contents ...string) (s *memory.Store, held *folderStore, ids []string) {
 	t.Helper()
-	s, held = newStore(t, 0), &folderStore{Folder: modules.At(t.TempDir())}
+	s, held = newStore(t, 0), &folderStore{Folder: modules.NewFolder(t.TempDir())}
 	for i, content := range contents {
-		id, err := held.Keep([]byte(content))
+		id, err := held.PutBytes([]byte(content))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestModulesLieBesideTheBackups(t *testing.T) {
 		fresh, restored, _ := withModules(t)
 		f := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 		f.deps.Modules = restored
-		f.RunInitial(t.Context())
+		f.RunInitialRestore(t.Context())
 		if !restored.Has(ids[0]) {
 			t.Error("the intact module is not back")
 		}

@@ -13,7 +13,7 @@ import (
 // progress tracks the backup in progress. The zero value means that there is none.
 type progress struct{ now atomic.Pointer[step] }
 
-// step is one part of a backup.
+// step is one phase of a running backup: reading the state, writing the file, or reading the file back.
 type step struct {
 	model.RunningBackup
 	done atomic.Int64

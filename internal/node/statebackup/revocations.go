@@ -16,21 +16,23 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// New nodes take the tokens and roles of the backup that they restore. So the leader makes a backup whenever one of
-// those ends. It compares states, and needs no word from the request: that covers every way to revoke, and also a
-// leader that has died between the revocation and its backup.
+// A new control plane takes over the tokens and roles of the backup that it restores, so a restore could bring back a
+// revoked credential. The leader therefore creates a backup whenever a token or role is revoked. It detects revocations
+// by comparing states, not by being notified by request handlers. This covers every way to revoke, and also a leader
+// that died between the revocation and the backup.
 
 const (
-	// revocationLook is how often the leader looks for revocations, if the state has changed.
-	revocationLook = 2 * time.Second
-	// revocationPause follows each such backup, so that new tokens for a whole fleet cause only a few.
+	// revocationCheckInterval is how often the leader checks for revocations, if the state has changed.
+	revocationCheckInterval = 2 * time.Second
+	// revocationPause is the minimum time between two backups after revocations, so that replacing the tokens of a
+	// whole fleet causes only a few backups.
 	revocationPause = 5 * time.Second
 )
 
 // credentialSet is the set of tokens and roles in a state.
 type credentialSet map[string]bool
 
-// add notes those in one pair of the state.
+// add adds to c the tokens and roles that one key-value pair of the state contains.
 func (c credentialSet) add(key, value []byte) error {
 	if cluster, isSite := strings.CutPrefix(string(key), storage.SitePrefix); isSite {
 		site, err := storage.ParseSite(cluster, value)
@@ -56,7 +58,7 @@ func (c credentialSet) add(key, value []byte) error {
 	return nil
 }
 
-// exceeds reports whether c has one that present lacks.
+// exceeds reports whether c has a credential that is missing from present.
 func (c credentialSet) exceeds(present credentialSet) bool {
 	for one := range c {
 		if !present[one] {
@@ -66,12 +68,12 @@ func (c credentialSet) exceeds(present credentialSet) bool {
 	return false
 }
 
-// accessState is what the leader sees of the tokens and roles at one look.
+// accessState is a snapshot of the tokens and roles, which the leader takes at each check for revocations.
 type accessState struct {
 	credentials credentialSet
-	// index is that of the state.
+	// index is the Raft log index at which the state was read.
 	index uint64
-	// accessIndex and sites also show a token that has come and gone between two looks.
+	// accessIndex and sites (the number of sites) also reveal a token that was created and revoked between two checks.
 	accessIndex uint64
 	sites       int
 }
@@ -95,21 +97,21 @@ func (m *Manager) readAccess(ctx context.Context) (s accessState, _ error) {
 	return s, err
 }
 
-// revocationFollower keeps one destination free of revoked credentials in its newest backup.
+// revocationFollower makes sure that the newest backup at one destination contains no revoked credentials.
 type revocationFollower struct {
 	*Manager
 	to destination.Destination
-	// isOwed means that a revocation has yet to be backed up there. isCompared means that the newest backup was
-	// compared with the present credentials.
-	isOwed, isCompared bool
-	isFailing          bool
-	retryAt            time.Time
-	// saved has the credentials of the backup with the name savedIn.
+	// needsBackup means that a revocation has not been backed up to this destination yet. isCompared means that the
+	// newest backup has been compared with the current credentials.
+	needsBackup, isCompared bool
+	isFailing               bool
+	retryAt                 time.Time
+	// saved caches the credentials of the backup file named savedIn.
 	saved   credentialSet
 	savedIn string
 }
 
-// followRevocations makes the backups after revocations, until ctx ends.
+// followRevocations creates a backup whenever a token or role has been revoked, until ctx ends.
 func (m *Manager) followRevocations(ctx context.Context, term uint64) {
 	followers := make([]revocationFollower, len(m.deps.Destinations))
 	for i, d := range m.deps.Destinations {
@@ -126,7 +128,7 @@ func (m *Manager) followRevocations(ctx context.Context, term uint64) {
 			}
 			for i := range followers {
 				f := &followers[i]
-				f.isOwed = f.isOwed || last.credentials.exceeds(present.credentials)
+				f.needsBackup = f.needsBackup || last.credentials.exceeds(present.credentials)
 				f.isCompared = f.isCompared && last.equals(present)
 			}
 			last = present
@@ -134,22 +136,22 @@ func (m *Manager) followRevocations(ctx context.Context, term uint64) {
 		for i := range followers {
 			followers[i].catchUp(ctx, term, last)
 		}
-		wait.For(ctx, revocationLook)
+		wait.For(ctx, revocationCheckInterval)
 	}
 }
 
-// catchUp makes the backup that the destination needs, if there is one.
+// catchUp creates a backup at the destination if a revocation has not been backed up there yet.
 func (f *revocationFollower) catchUp(ctx context.Context, term uint64, present accessState) {
 	if f.deps.Now().Before(f.retryAt) {
 		return
 	}
-	if !f.isOwed && !f.isCompared {
+	if !f.needsBackup && !f.isCompared {
 		if err := f.compare(ctx, present); err != nil && ctx.Err() == nil {
 			f.deps.Logger.Warn("cannot tell whether the newest backup has revoked tokens, will retry", "destination", f.to.String(), "err", err)
 			f.retryAt = f.deps.Now().Add(f.cfg.Retry)
 		}
 	}
-	if !f.isOwed {
+	if !f.needsBackup {
 		return
 	}
 	err := f.backUp(ctx)
@@ -158,24 +160,26 @@ func (f *revocationFollower) catchUp(ctx context.Context, term uint64, present a
 		f.retryAt = f.deps.Now().Add(f.cfg.Retry)
 		err = fmt.Errorf("a restore would bring back a revoked token or role, because the backup after the revocation has failed: %w", err)
 	}
-	f.isOwed = err != nil
-	if f.isOwed != f.isFailing && ctx.Err() == nil {
-		f.isFailing = f.isOwed
-		f.tell(ctx, term, err)
+	f.needsBackup = err != nil
+	if f.needsBackup != f.isFailing && ctx.Err() == nil {
+		f.isFailing = f.needsBackup
+		f.reportOutcome(ctx, term, err)
 	}
 }
 
-// backUp makes no backup that would hide those of another control plane. Those lack this one's tokens anyway.
+// backUp creates a backup at the destination, unless it would hide another control plane's backups from a restore.
+// Skipping is safe in that case, because those backups don't contain this control plane's tokens.
 func (f *revocationFollower) backUp(ctx context.Context) error {
-	allowed, _, unknown := f.hidingNothing(ctx, []destination.Destination{f.to})
+	allowed, _, unknown := f.safeDestinations(ctx, []destination.Destination{f.to})
 	if len(allowed) == 0 {
 		return unknown
 	}
-	_, err := f.runAt(ctx, allowed, destination.MarkRevocation, false)
+	_, err := f.runAt(ctx, allowed, destination.TriggerRevocation, false)
 	return err
 }
 
-// compare finds the revocations that no look has seen, such as those under the previous leader.
+// compare compares the newest backup with the current credentials. It finds the revocations that the periodic check has
+// not seen, such as those under the previous leader.
 func (f *revocationFollower) compare(ctx context.Context, present accessState) error {
 	files, err := f.to.List(ctx)
 	if err != nil {
@@ -199,11 +203,12 @@ func (f *revocationFollower) compare(ctx context.Context, present accessState) e
 		}
 		f.saved, f.savedIn = saved, newest.Name
 	}
-	f.isCompared, f.isOwed = true, f.saved.exceeds(present.credentials)
+	f.isCompared, f.needsBackup = true, f.saved.exceeds(present.credentials)
 	return nil
 }
 
-// credentialsIn reads the credentials in a backup. One that no node of this release can restore has none.
+// credentialsIn reads the credentials in a backup. It returns an empty set for a backup that this release refuses to
+// restore.
 func credentialsIn(ctx context.Context, d destination.Destination, name string) (credentialSet, error) {
 	source, err := d.Open(ctx, name)
 	if err != nil {

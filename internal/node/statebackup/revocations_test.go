@@ -90,9 +90,9 @@ func TestOnlyARevocationCausesABackup(t *testing.T) {
 			if step.revokes {
 				want++
 			}
-			wantAfter(t, 10*time.Second, d, s, destination.MarkRevocation, want)
+			wantAfter(t, 10*time.Second, d, s, destination.TriggerRevocation, want)
 		}
-		wantAfter(t, 24*time.Hour-time.Minute, d, s, destination.Unmarked, 2) // the written schedule is not put off
+		wantAfter(t, 24*time.Hour-time.Minute, d, s, destination.TriggerExplicit, 2) // the written schedule is not put off
 	})
 }
 
@@ -111,10 +111,10 @@ func TestAnUnseenRevocationIsBackedUp(t *testing.T) {
 				stop()
 				stop = lead(t, newManager(t, s, nil, d))
 			}
-			wantAfter(t, 10*time.Second, d, s, destination.MarkRevocation, 1)
+			wantAfter(t, 10*time.Second, d, s, destination.TriggerRevocation, 1)
 			stop()
 			lead(t, newManager(t, s, nil, d))
-			wantAfter(t, time.Minute, d, s, destination.MarkRevocation, 1)
+			wantAfter(t, time.Minute, d, s, destination.TriggerRevocation, 1)
 		})
 	}
 }
@@ -128,10 +128,10 @@ func TestTheBackupOfARevocationIsRepeated(t *testing.T) {
 		putSite(t, s, storage.Site{Token: "a"})
 		lead(t, newManager(t, s, nil, d))
 		putSite(t, s, storage.Site{})
-		wantAfter(t, 5*time.Minute, d, s, destination.MarkRevocation, 0)
+		wantAfter(t, 5*time.Minute, d, s, destination.TriggerRevocation, 0)
 		d.set(false)
-		wantAfter(t, 2*time.Minute, d, s, destination.MarkRevocation, 1)
-		if got, want := reasons(t, s), []string{ReasonFailed, ReasonRecovered}; !slices.Equal(got, want) {
+		wantAfter(t, 2*time.Minute, d, s, destination.TriggerRevocation, 1)
+		if got, want := reasons(t, s), []string{ReasonBackupFailed, ReasonBackupRecovered}; !slices.Equal(got, want) {
 			t.Errorf("got the events %v, want %v", got, want)
 		}
 	})

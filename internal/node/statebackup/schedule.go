@@ -15,13 +15,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Reasons of events.
+// These are the reasons of the events that this package records.
 const (
-	ReasonFailed    = model.EventBackupFailed
-	ReasonRecovered = model.EventBackupRecovered
-	ReasonVanished  = "BackupVanished"
-	ReasonRestored  = "InitialRestore"
-	ReasonNoBackup  = "NothingToRestore"
+	ReasonBackupFailed    = model.EventBackupFailed
+	ReasonBackupRecovered = model.EventBackupRecovered
+	ReasonBackupVanished  = "BackupVanished"
+	ReasonRestored        = "InitialRestore"
+	ReasonNoBackup        = "NothingToRestore"
 )
 
 // clockSkew is how far the clocks of nodes may differ.
@@ -52,18 +52,19 @@ func (m *Manager) Interval() time.Duration {
 	return m.times.Load().Interval
 }
 
-// mark returns the mark of the schedule's backups.
-func (s *schedule) mark() destination.Mark {
+// mark returns the tag that the file names of this schedule's backups carry: "hourly" for the default schedule, and
+// none for a configured schedule.
+func (s *schedule) mark() destination.Trigger {
 	if s.IsDefault {
-		return destination.MarkHourly
+		return destination.TriggerHourly
 	}
-	return destination.Unmarked
+	return destination.TriggerExplicit
 }
 
-// counts reports whether a backup puts the next scheduled one off. A marked one never puts off a written
-// schedule, because it would leave a gap there when it is removed.
+// counts reports whether the backup f postpones the next scheduled backup. Hourly and revocation backups never postpone
+// a schedule that an operator has configured, because their removal would leave a gap in that schedule.
 func (s *schedule) counts(f destination.File) bool {
-	return s.IsDefault || f.Mark == destination.Unmarked
+	return s.IsDefault || f.Trigger == destination.TriggerExplicit
 }
 
 // pause waits for d, but returns early if the schedule is replaced.
@@ -73,7 +74,8 @@ func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	wait.On(ctx, s.replaced)
 }
 
-// Lead creates the scheduled backups and those after revocations, as the leader of term, until ctx ends.
+// Lead creates the scheduled backups and the backups after revocations, until ctx ends. term is the Raft term in which
+// this node is the leader.
 func (m *Manager) Lead(ctx context.Context, term uint64) {
 	if len(m.deps.Destinations) == 0 {
 		return
@@ -97,15 +99,15 @@ func (m *Manager) followSchedule(ctx context.Context, term uint64) {
 		}
 		if times.IsDefault && m.awaitsDocuments(ctx) {
 			m.metrics.newest.Store(0)
-			times.pause(ctx, beginLook)
+			times.pause(ctx, defaultScheduleCheckInterval)
 			continue
 		}
 		m.metrics.newest.CompareAndSwap(0, m.deps.Now().UnixNano())
 		due, pause, err := m.due(ctx, times)
 		if times.IsDefault && len(due) > 0 {
 			var unknown error
-			due, _, unknown = m.hidingNothing(ctx, due)
-			pause, err = beginLook, cmp.Or(err, unknown)
+			due, _, unknown = m.safeDestinations(ctx, due)
+			pause, err = defaultScheduleCheckInterval, cmp.Or(err, unknown)
 		}
 		if err == nil && len(due) == 0 {
 			times.pause(ctx, pause)
@@ -123,12 +125,12 @@ func (m *Manager) followSchedule(ctx context.Context, term uint64) {
 		if first && err == nil {
 			// The previous leader may have reported a failure whose recovery has not been reported
 			// yet.
-			failing = m.toldFailure(ctx)
+			failing = m.hasReportedFailure(ctx)
 		}
 		first = false
 		if (err != nil) != failing {
 			failing = err != nil
-			m.tell(ctx, term, err)
+			m.reportOutcome(ctx, term, err)
 		}
 		if err != nil {
 			times.pause(ctx, wait.Jitter(min(m.cfg.Retry, times.Interval), 0.1))
@@ -151,7 +153,7 @@ func (m *Manager) due(ctx context.Context, times *schedule) (due []destination.D
 			err, known = errors.Join(err, fmt.Errorf("%s: %w", d, listed)), false
 			continue
 		}
-		m.noticeLoss(ctx, d, files)
+		m.warnIfVanished(ctx, d, files)
 		var newest destination.File
 		for _, f := range files {
 			if f.ClusterID == id && times.counts(f) && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || destination.NewestFirst(f, newest) < 0) {
@@ -175,15 +177,15 @@ func (m *Manager) due(ctx context.Context, times *schedule) (due []destination.D
 	return due, max(0, oldest.Add(interval).Sub(now)), err
 }
 
-// toldFailure reports whether the newest event about scheduled backups is a failure.
-func (m *Manager) toldFailure(ctx context.Context) (failed bool) {
+// hasReportedFailure reports whether the newest event about scheduled backups is a failure.
+func (m *Manager) hasReportedFailure(ctx context.Context) (failed bool) {
 	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
 	defer cancel()
 	_, err := m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		failed = false
 		return storage.ListEvents(r, storage.EventQuery{Kind: model.EventAboutNode, NewestFirst: true}, func(e model.Event, _ []byte) (bool, error) {
-			failed = e.Reason == ReasonFailed
-			return !failed && e.Reason != ReasonRecovered, nil
+			failed = e.Reason == ReasonBackupFailed
+			return !failed && e.Reason != ReasonBackupRecovered, nil
 		})
 	})
 	if err != nil {
@@ -192,11 +194,11 @@ func (m *Manager) toldFailure(ctx context.Context) (failed bool) {
 	return failed
 }
 
-// tell records an event when backups start to fail, and when they recover.
-func (m *Manager) tell(ctx context.Context, term uint64, failure error) {
-	event := model.Event{Type: model.EventNormal, Reason: ReasonRecovered, Message: "scheduled backups work again"}
+// reportOutcome records an event when backups start to fail, and when they recover.
+func (m *Manager) reportOutcome(ctx context.Context, term uint64, failure error) {
+	event := model.Event{Type: model.EventNormal, Reason: ReasonBackupRecovered, Message: "scheduled backups work again"}
 	if failure != nil {
-		event = model.Event{Type: model.EventAlarm, Reason: ReasonFailed, Message: failure.Error()}
+		event = model.Event{Type: model.EventAlarm, Reason: ReasonBackupFailed, Message: failure.Error()}
 	}
 	m.record(ctx, term, event)
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/destination"
 )
 
-// spool is a destination.NamelessFile.
+// spool is a temporary file without a name (see destination.UnlinkedTempFile) that holds a backup on its way to or from a
+// destination.
 type spool struct{ file *os.File }
 
 func newSpool(dir string) (*spool, error) {
-	file, err := destination.NamelessFile(dir)
+	file, err := destination.UnlinkedTempFile(dir)
 	return &spool{file}, err
 }
 

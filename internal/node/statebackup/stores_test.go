@@ -23,7 +23,7 @@ const customerKeyHeader = "X-Amz-Server-Side-Encryption-Customer-Key"
 // inS3 returns a destination in the bucket of a test server.
 func inS3(t testing.TB, s *tests3.Server) destination.Destination {
 	t.Helper()
-	d, err := destination.NewS3Through(s.Config, s.Connect)
+	d, err := destination.NewS3WithDialer(s.Config, s.DialContext)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestReadBackThatIsCutOff(t *testing.T) {
 			t.Parallel()
 			server := tests3.Start(t)
 			var cuts atomic.Int64
-			server.Answer(func(w http.ResponseWriter, r *http.Request) bool {
+			server.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method != http.MethodGet || !strings.HasSuffix(r.URL.Path, ".backup") || cuts.Add(1) > int64(tt.cuts) {
 					return false
 				}

@@ -12,13 +12,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// If a share is unmounted, the next backup goes to the disk below it, and succeeds. Only the absence of the last
-// one shows that.
+// If a network share is unmounted, the next backup is written to the local disk under the mount point, and succeeds.
+// The only sign of the problem is that the previous backup is missing, so this file checks for that.
 
-// lastBackups has the name of the newest backup that this node has made or listed at each destination. It is also
-// in a file, because a share is most often missing after a reboot. Without the file, only a warning is lost.
+// lastBackups remembers the name of the newest backup that this node has created or listed at each destination. The
+// names are also saved in a file, because a network share is most likely to be missing after a reboot. If that file is
+// lost, the only consequence is a missed warning.
 type lastBackups struct {
-	// path may be empty.
+	// path is the file in which the names are saved. If it is empty, they are not saved.
 	path string
 
 	// mu guards the file and names, which is nil until the file was read.
@@ -57,8 +58,9 @@ func (l *lastBackups) read() {
 	}
 }
 
-// noticeLoss warns if the files of a destination lack its last backup, and any later one.
-func (m *Manager) noticeLoss(ctx context.Context, d destination.Destination, files []destination.File) {
+// warnIfVanished logs a warning and records an event if files, the listing of d, has neither the last known backup nor
+// a newer one.
+func (m *Manager) warnIfVanished(ctx context.Context, d destination.Destination, files []destination.File) {
 	last, known := m.last.at(d)
 	if !known || slices.ContainsFunc(files, func(f destination.File) bool {
 		return f.ClusterID == last.ClusterID && destination.NewestFirst(f, last) <= 0
@@ -67,6 +69,6 @@ func (m *Manager) noticeLoss(ctx context.Context, d destination.Destination, fil
 	}
 	m.last.note(d, "")
 	m.deps.Logger.Warn("the last backup is gone", "destination", d.String(), "name", last.Name)
-	m.record(ctx, 0, model.Event{Type: model.EventWarning, Reason: ReasonVanished,
+	m.record(ctx, 0, model.Event{Type: model.EventWarning, Reason: ReasonBackupVanished,
 		Message: "the last backup, " + last.Name + ", is gone from " + d.String() + "; was a share unmounted, or were files removed?"})
 }

@@ -13,7 +13,7 @@ import (
 func TestAVanishedBackupIsReported(t *testing.T) {
 	t.Parallel()
 	dir, s, memory := t.TempDir(), newStore(t, 1), t.TempDir()+"/last"
-	for i, want := range [][]string{nil, nil, {ReasonVanished}, {ReasonVanished}} {
+	for i, want := range [][]string{nil, nil, {ReasonBackupVanished}, {ReasonBackupVanished}} {
 		m := newManager(t, s, func(c *Config) { c.Count, c.LastBackupsFile = 1, memory }, destination.NewDirectory(dir))
 		if _, err := m.Run(t.Context()); err != nil || !slices.Equal(reasons(t, s), want) {
 			t.Errorf("backup %d: got %v and the events %q, want %q", i+1, err, reasons(t, s), want)

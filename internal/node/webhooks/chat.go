@@ -8,21 +8,22 @@ import (
 	"unicode"
 )
 
-// This file has the rules of a chat. It relies on these documents:
+// This file has the formatting and pacing rules for webhooks that post to a chat service. It relies on these documents:
 //
 //   - Slack, "Formatting message text" and "Text object": &, < and > are control characters, and plain URLs and some
 //     mentions are parsed automatically. "Rate limits": one message a second, of at most 4,000 characters.
 //   - Mattermost, "Incoming webhooks": it ignores mrkdwn, parse and link_names, always renders Markdown, links each
 //     @name, and translates <!channel> and <URL|text>. It splits a text of more than 16,383 characters.
-//   - Discord, "Execute Slack-Compatible Webhook": it takes the same form, and a message has at most 2,000 characters.
+//   - Discord, "Execute Slack-Compatible Webhook": it takes the same form, and a message has at most 2,000
+//     characters.
 //
-// No option and no escape works in all. So users' text stands in a code span, where Markdown does not apply, and
-// loses the characters that make a mention or a link even there.
+// No option or escape sequence works in all three services. Text written by users is therefore put in a code span,
+// where Markdown does not apply, and the characters that would create a mention or a link even there are replaced.
 const (
 	chatContentType = "application/json"
-	// longestChat and longestQuote are in bytes.
-	longestChat  = 2000
-	longestQuote = 600
+	// maxChatBytes limits the length of a chat message, and maxQuoteBytes limits each piece of quoted text in it.
+	maxChatBytes  = 2000
+	maxQuoteBytes = 600
 )
 
 var (
@@ -31,12 +32,12 @@ var (
 	domainDot = regexp.MustCompile(`\.(\pL\pL)`)
 )
 
-// quote returns text that users may have written as one line, which mentions nobody and makes no link.
+// quote formats untrusted text as a one-line code span that cannot mention anybody or create a link.
 func quote(text string) string {
 	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) })
 	text = domainDot.ReplaceAllString(harmless.Replace(strings.Join(words, " ")), "[.]$1")
-	if len(text) > longestQuote {
-		text = strings.ToValidUTF8(text[:longestQuote], "") + "…"
+	if len(text) > maxQuoteBytes {
+		text = strings.ToValidUTF8(text[:maxQuoteBytes], "") + "…"
 	}
 	return "`" + text + "`"
 }
@@ -46,28 +47,31 @@ func chatBody(text string) ([]byte, error) {
 }
 
 const (
-	// gatherTime is the least time for which an event waits for the rest of its burst.
+	// gatherTime is the minimum time for which an event is held back, so that a burst of events is sent as one chat
+	// message.
 	gatherTime = 15 * time.Second
-	// The gap between messages doubles from firstGap to longestGap, until longestGap passes without an event.
+	// The gap between chat messages starts at firstGap and doubles up to maxChatGap. It is reset once maxChatGap has
+	// passed without an event.
 	firstGap   = time.Minute
-	longestGap = 5 * time.Minute
+	maxChatGap = 5 * time.Minute
 )
 
-// chatPace spaces the messages to a chat, so that a long outage fills no channel.
+// chatPace spaces out the messages to a chat, so that a long outage does not flood the channel.
 type chatPace struct {
 	last time.Time
 	gap  time.Duration
 }
 
-// delay returns how long to wait before the next message, which it counts as sent then.
+// delay returns how long to wait before sending the next message. It assumes that the message is sent at the end of
+// that wait.
 func (p *chatPace) delay(now time.Time) time.Duration {
-	if now.Sub(p.last) >= longestGap {
+	if now.Sub(p.last) >= maxChatGap {
 		p.gap = 0
 	}
 	delay := gatherTime
 	if p.gap > 0 {
 		delay = max(delay, p.last.Add(p.gap).Sub(now))
 	}
-	p.last, p.gap = now.Add(delay), min(max(firstGap, 2*p.gap), longestGap)
+	p.last, p.gap = now.Add(delay), min(max(firstGap, 2*p.gap), maxChatGap)
 	return delay
 }

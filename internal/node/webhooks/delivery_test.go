@@ -149,7 +149,7 @@ func TestBackAfterAnHour(t *testing.T) {
 	w.happens("0")
 	var want []string
 	for w.clock.now().Before(began.Add(time.Hour)) {
-		if pause := w.clock.retry(); pause > longestRetry*5/4 {
+		if pause := w.clock.retry(); pause > maxRetryDelay*5/4 {
 			t.Fatalf("a pause of %v", pause)
 		}
 		want = append(want, fmt.Sprint(len(want)))

@@ -10,22 +10,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// topic is one line of a chat's message: the events with one reason about one subject. All clusters are one subject.
+// topic is one line of a chat message. It merges the events that have the same reason and subject. For this purpose,
+// all clusters count as one subject.
 type topic struct {
 	last model.Event
-	// times counts the events, and those of a group's members as one.
+	// times counts the events. Simultaneous events about the deployments of one group count as one event.
 	times    int
 	clusters map[string]bool
-	// members has the deployments of a group.
+	// members holds the names of the deployments, if the events are about a group.
 	members map[string]bool
-	// away is set for the recovery of clusters, and has those that are still unhealthy.
+	// away lists the clusters that are still unhealthy. It is set only if the topic is the recovery of clusters.
 	away []string
 }
 
 // topicKey identifies a topic.
 type topicKey struct{ subject, reason string }
 
-// groupMoment identifies the events that a group's members have together.
+// groupMoment identifies the events that were recorded at the same time for the deployments of one group.
 type groupMoment struct {
 	group string
 	at    int64
@@ -43,7 +44,7 @@ func isOfSites(e model.Event) bool {
 	return e.Kind == model.EventAboutCluster && e.Name != model.AllClusters
 }
 
-// newDigest creates one message for a chat from events, of which there must be some. away are the unhealthy clusters.
+// newDigest merges events, which must not be empty, into one chat message. away lists the clusters that are unhealthy.
 func newDigest(events []model.Event, away ...string) message {
 	topics := topicsOf(events)
 	for _, t := range topics {
@@ -58,8 +59,8 @@ func newDigest(events []model.Event, away ...string) message {
 	}
 }
 
-// topicsOf returns the topics in the order in which they began. The ends of troubles come last, and only if the
-// trouble has not returned, so that the message's last word on a subject is true.
+// topicsOf groups events into topics, in the order of their first events. Recoveries come last, and are left out if the
+// problem has returned, so that the message's last line about a subject is still true.
 func topicsOf(events []model.Event) []*topic {
 	var all []*topic
 	byKey, firstMember := map[topicKey]*topic{}, map[groupMoment]string{}
@@ -75,7 +76,7 @@ func topicsOf(events []model.Event) []*topic {
 			all = append(all, byKey[key])
 		}
 		byKey[key].add(e)
-		if end := byKey[keyOf(e, troubles[e.Reason].end)]; end != nil {
+		if end := byKey[keyOf(e, problemKinds[e.Reason].end)]; end != nil {
 			end.withdraw(e)
 		}
 	}
@@ -102,7 +103,7 @@ func (t *topic) add(e model.Event) {
 	}
 }
 
-// withdraw takes back the end of a trouble that e begins again.
+// withdraw removes the clusters of e from the recovery topic t, because e reports that the problem has returned there.
 func (t *topic) withdraw(e model.Event) {
 	for _, cluster := range e.Where() {
 		delete(t.clusters, cluster)
@@ -145,8 +146,8 @@ func chatLine(severity model.EventType, reason, text string) string {
 	return fmt.Sprintf("%s: %s %s", severity, reason, quote(text))
 }
 
-// digestText returns a line for each topic. If they don't fit, it keeps the most severe, and says how to list the
-// events, which follow the sequence after.
+// digestText returns a line for each topic. If the lines don't fit in one message, it keeps the most severe ones, and
+// adds the command that lists all events. after is the sequence number just before the first event.
 func digestText(topics []*topic, after uint64) string {
 	lines := func() (all []string) {
 		for _, t := range topics {
@@ -154,14 +155,14 @@ func digestText(topics []*topic, after uint64) string {
 		}
 		return all
 	}
-	if text := strings.Join(lines(), "\n"); len(text) <= longestChat {
+	if text := strings.Join(lines(), "\n"); len(text) <= maxChatBytes {
 		return text
 	}
 	slices.SortStableFunc(topics, func(a, b *topic) int { return cmp.Compare(severities[b.last.Type], severities[a.last.Type]) })
 	const roomForRest = 200
 	var text strings.Builder
 	left := lines()
-	for ; text.Len()+len(left[0]) <= longestChat-roomForRest; left = left[1:] {
+	for ; text.Len()+len(left[0]) <= maxChatBytes-roomForRest; left = left[1:] {
 		text.WriteString(left[0] + "\n")
 	}
 	return fmt.Sprintf("%sThis message leaves out %s. To see all, run `oprc-pm get events --since %d --limit 10000`", &text, model.Counted(len(left), "line"), after)

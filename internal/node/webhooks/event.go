@@ -23,15 +23,16 @@ const (
 type message struct {
 	// id is unique to the event, and stays the same when the event is resent.
 	id string
-	// at is when it happened.
+	// at is the time of the event.
 	at time.Time
 	// sequence is the event's sequence, or that of the last event that the message covers.
 	sequence uint64
 	// lost is the number of events that the message reports as lost.
 	lost uint64
-	// events is the number of events that it tells, and first is the sequence of the first that it covers.
+	// events is the number of events that the message reports. first is the sequence number of the first event that the
+	// message covers.
 	events, first uint64
-	// body is for programs, and text for a chat.
+	// body is the CloudEvents JSON, for programs. text is the form for a chat webhook.
 	body []byte
 	text string
 }
@@ -81,15 +82,15 @@ func newMessage(clusterID string, e model.Event, document []byte) (message, erro
 
 // lostEvents is the data of a message about lost events.
 type lostEvents struct {
-	// First and Last are their sequences.
+	// First and Last are the sequence numbers of the first and the last lost event.
 	First   uint64 `json:"first"`
 	Last    uint64 `json:"last"`
 	Message string `json:"message"`
 }
 
-// newLoss creates a message that the events from first to last will not be sent, and why. at is the
-// time of the oldest event that is still waiting.
-func newLoss(clusterID string, first, last uint64, at time.Time, why string) (message, error) {
+// newLostEventsMessage creates a message that reports that the events from first to last will not be sent, and why. at
+// is the time of the oldest event that is still waiting to be sent.
+func newLostEventsMessage(clusterID string, first, last uint64, at time.Time, why string) (message, error) {
 	m := message{id: fmt.Sprintf("lost-%d-%d-%x", first, last, at.UnixNano()), at: at, sequence: last, lost: last - first + 1, first: first}
 	text := model.Counted(int(m.lost), "event") + " " + why //nolint:gosec // a count
 	m.text = chatLine(model.EventAlarm, reasonLost, text)

@@ -14,9 +14,9 @@ import (
 // other services and cloud metadata. It checks the address that is dialed, after name resolution,
 // so a name cannot be redirected later.
 type guard struct {
-	// webhook is named in errors.
+	// webhook is the name of the webhook, for error messages.
 	webhook string
-	// allowed lists additional allowed networks.
+	// allowed lists the networks that may be dialed in addition to public addresses.
 	allowed []netip.Prefix
 }
 

@@ -66,7 +66,7 @@ func (c *testClock) now() time.Time {
 }
 
 func (c *testClock) pause(ctx context.Context, d time.Duration) bool {
-	if d == lookInterval {
+	if d == eventCheckInterval {
 		return ctx.Err() == nil // it is there for the sake of others
 	}
 	p := &testPause{d, make(chan struct{}), make(chan bool, 1)}
@@ -304,7 +304,7 @@ func (w *world) to(r *receiver) config.Webhook {
 }
 
 func (w *world) deps() Deps {
-	return Deps{Store: w.store, Logger: slog.New(slog.DiscardHandler), Metrics: w.metrics, Agent: "oprc-pm/test", Now: w.clock.now, Pause: w.clock.pause}
+	return Deps{Store: w.store, Logger: slog.New(slog.DiscardHandler), Metrics: w.metrics, UserAgent: "oprc-pm/test", Now: w.clock.now, Pause: w.clock.pause}
 }
 
 // lead makes a node that leads until stop is called.

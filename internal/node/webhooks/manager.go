@@ -26,27 +26,27 @@ const (
 	// saveInterval is the interval at which changed positions are replicated.
 	saveInterval = 10 * time.Second
 	saveTimeout  = 10 * time.Second
-	// lookInterval is the minimum time between checks for new events.
-	lookInterval = 100 * time.Millisecond
+	// eventCheckInterval is the minimum time between checks for new events.
+	eventCheckInterval = 100 * time.Millisecond
 	// readRetry is the pause after a failed read of the store.
 	readRetry = time.Second
-	// Late is how long an event may wait before it causes a warning.
-	Late = 15 * time.Minute
+	// LateEventThreshold is how long an event may remain undelivered before Warnings reports the webhook.
+	LateEventThreshold = 15 * time.Minute
 )
 
-// Store is the part of a storage.Store that events come from.
+// Store is the subset of storage.Store that is needed to read events and to record how far they were sent.
 type Store interface {
 	storage.WatchingStore
 	Status() storage.Status
 }
 
-// Deps of a Manager; Now and Pause may be nil.
+// Deps holds the dependencies of a Manager. Now and Pause may be nil.
 type Deps struct {
 	Store   Store
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// Agent identifies the sender to receivers.
-	Agent string
+	// UserAgent is the User-Agent header of the requests to receivers.
+	UserAgent string
 	// Now is the clock, and Pause waits on that clock. Pause returns false if ctx ends first.
 	Now   func() time.Time
 	Pause func(ctx context.Context, d time.Duration) bool
@@ -57,9 +57,9 @@ type Manager struct {
 	deps     Deps
 	clock    timing
 	settings atomic.Pointer[settings]
-	// sending holds the webhooks of the current run, or nil if this node is not the leader.
+	// sending holds the stream of each webhook, by name, or nil if this node is not sending events as the leader.
 	sending atomic.Pointer[map[string]*stream]
-	// testing is held while a test is in progress.
+	// testing is held while Test sends a test event.
 	testing sync.Mutex
 }
 
@@ -83,14 +83,14 @@ func New(webhooks map[string]config.Webhook, deps Deps) *Manager {
 	return m
 }
 
-// Reconfigure changes the webhooks. A webhook that keeps its name keeps its position.
+// Reconfigure replaces the configured webhooks. A webhook that keeps its name keeps its position in the stored events.
 func (m *Manager) Reconfigure(webhooks map[string]config.Webhook) {
 	before := m.settings.Load()
 	if before != nil && reflect.DeepEqual(before.webhooks, webhooks) {
 		return
 	}
 	for name := range webhooks {
-		m.tellWaiting(name)
+		m.registerWaitingGauge(name)
 	}
 	m.settings.Store(&settings{webhooks, make(chan struct{})})
 	if before != nil {
@@ -120,12 +120,12 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// run is a period of sending with unchanged settings.
+// run is the state of sending events during one period in which the leader and the settings do not change.
 type run struct {
 	*Manager
 	term    uint64
 	streams map[string]*stream
-	// saved are the positions that are known to be replicated.
+	// saved holds the position of each webhook in the stored events, as far as it is known to be replicated.
 	saved map[string]uint64
 }
 
@@ -145,7 +145,7 @@ func (r *run) begin(ctx context.Context, webhooks map[string]config.Webhook, pos
 	}
 	streams := make(map[string]*stream, len(webhooks))
 	for name, settings := range webhooks {
-		sender, err := newSender(name, settings, r.clock, r.deps.Agent, r.deps.Logger)
+		sender, err := newSender(name, settings, r.clock, r.deps.UserAgent, r.deps.Logger)
 		if err != nil {
 			return fmt.Errorf("webhook %s: %w", name, err)
 		}
@@ -208,15 +208,15 @@ func (r *run) followOnce(ctx context.Context) error {
 		for _, s := range r.streams {
 			wait.Wake(s.wake)
 		}
-		// Every write wakes a waiting watcher, so pause instead of watching all the time.
-		r.clock.pause(ctx, lookInterval)
+		// Every write to the store wakes a waiting watcher, so pause here to keep the cost for writers low.
+		r.clock.pause(ctx, eventCheckInterval)
 		if _, _, err := watcher.Next(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// save replicates the positions while they change.
+// save periodically replicates the webhooks' positions, if they have changed, until ctx ends.
 func (r *run) save(ctx context.Context) {
 	for told := ""; ; {
 		if err := r.saveOnce(ctx); err != nil && ctx.Err() == nil && err.Error() != told {
@@ -247,14 +247,14 @@ func (r *run) saveOnce(ctx context.Context) error {
 	if _, err := r.deps.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: r.term}); err != nil {
 		for name, s := range r.streams {
 			if _, known := r.saved[name]; !known {
-				s.hold("nothing is sent yet: " + err.Error())
+				s.setBlockedReason("nothing is sent yet: " + err.Error())
 			}
 		}
 		return err
 	}
 	for name, s := range r.streams {
 		if _, known := r.saved[name]; !known {
-			s.hold("")
+			s.setBlockedReason("")
 			close(s.known)
 		}
 	}
@@ -289,7 +289,7 @@ func (m *Manager) Warnings() []string {
 	var all []string
 	streams := m.streams()
 	for _, name := range slices.Sorted(maps.Keys(streams)) {
-		if late := streams[name].waiting(); late > Late {
+		if late := streams[name].waiting(); late > LateEventThreshold {
 			why := streams[name].describe().Error
 			why = cmp.Or(why, "the receiver is slow")
 			all = append(all, fmt.Sprintf("webhook %s: an event has been waiting for %v: %s", name, late.Round(time.Minute), why))
@@ -308,7 +308,7 @@ func (m *Manager) Test(ctx context.Context, name string) (model.WebhookTest, err
 		return model.WebhookTest{}, model.Errorf(model.CodeUnavailable, "another test is in progress; try again")
 	}
 	defer m.testing.Unlock()
-	sender, err := newSender(name, settings, m.clock, m.deps.Agent, m.deps.Logger)
+	sender, err := newSender(name, settings, m.clock, m.deps.UserAgent, m.deps.Logger)
 	if err != nil {
 		return model.WebhookTest{}, err
 	}

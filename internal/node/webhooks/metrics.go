@@ -24,8 +24,8 @@ func newCounters(set *metrics.Set, name string) counters {
 	}
 }
 
-// tellWaiting registers the metric for the age of a webhook's oldest waiting event.
-func (m *Manager) tellWaiting(name string) {
+// registerWaitingGauge registers the metric for the age of a webhook's oldest waiting event.
+func (m *Manager) registerWaitingGauge(name string) {
 	m.deps.Metrics.GetOrCreateGauge(fmt.Sprintf("%s{webhook=%q}", metricWaiting, name), func() float64 {
 		if s := m.streams()[name]; s != nil {
 			return s.waiting().Seconds()

@@ -65,7 +65,8 @@ func newSender(name string, settings config.Webhook, clock timing, agent string,
 	return s, nil
 }
 
-// dialTLS trusts the authorities that are in the files at the time of the call.
+// dialTLS opens a TLS connection. It trusts the certificate authorities that the CA files contain at the time of the
+// call.
 func dialTLS(ctx context.Context, dialer *net.Dialer, trust *secretfile.TLS, network, address string) (net.Conn, error) {
 	state, err := trust.State()
 	if err != nil {
@@ -75,7 +76,7 @@ func dialTLS(ctx context.Context, dialer *net.Dialer, trust *secretfile.TLS, net
 	if err != nil {
 		return nil, err
 	}
-	// The library may keep dialing after the request has ended.
+	// net/http may keep dialing after the request has ended, so the dial needs its own timeout.
 	ctx, cancel := context.WithTimeout(ctx, dialer.Timeout)
 	defer cancel()
 	conn, err := dialer.DialContext(ctx, network, address)
@@ -107,7 +108,7 @@ type failure struct {
 	error
 	// after is how long the receiver asked us to wait.
 	after time.Duration
-	// refused is true if the receiver blames the message itself.
+	// refused is true if the receiver rejected the message itself, with a 4xx status other than 408 and 429.
 	refused bool
 }
 
@@ -142,7 +143,7 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 	case code >= 300 && code < 400:
 		return &failure{error: fmt.Errorf("it answers %d: a redirect is not followed; configure the address that it leads to", code)}
 	case code == http.StatusGone:
-		return &failure{error: errors.New("it answers 410 Gone, and is left alone for a day: change its url, or remove the webhook"), after: longestRefusal, refused: true}
+		return &failure{error: errors.New("it answers 410 Gone, and is left alone for a day: change its url, or remove the webhook"), after: maxRefusalTime, refused: true}
 	default:
 		return &failure{
 			error: fmt.Errorf("it answers %d %s", code, http.StatusText(code)), after: retryAfter(response.Header.Get("Retry-After"), now),
@@ -151,7 +152,8 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 	}
 }
 
-// request returns a message in the webhook's format, signed if the webhook has a secret.
+// request builds the HTTP request for a message in the webhook's format. The request is signed if the webhook has a
+// secret.
 func (s *sender) request(ctx context.Context, m message, now time.Time) (request *http.Request, err error) {
 	body, kind := m.body, contentType
 	if s.settings.Format == config.FormatSlack {
@@ -202,5 +204,5 @@ func retryAfter(text string, now time.Time) time.Duration {
 	} else if date, err := http.ParseTime(text); err == nil {
 		after = date.Sub(now)
 	}
-	return min(max(after, 0), longestRefusal) // some receivers send seconds since 1970
+	return min(max(after, 0), maxRefusalTime) // some receivers send seconds since 1970
 }

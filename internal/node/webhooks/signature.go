@@ -13,9 +13,9 @@ import (
 
 const (
 	secretPrefix = "whsec_"
-	// shortestSecret and longestSecret are the limits that Standard Webhooks sets, in bytes.
-	shortestSecret = 24
-	longestSecret  = 64
+	// minSecretBytes and maxSecretBytes are the limits that Standard Webhooks sets, in bytes.
+	minSecretBytes = 24
+	maxSecretBytes = 64
 )
 
 // parseSecrets parses the secrets in a file, one per line. Errors do not quote them.
@@ -27,9 +27,9 @@ func parseSecrets(text string) ([][]byte, error) {
 			continue
 		}
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line, secretPrefix))
-		if err != nil || len(secret) < shortestSecret || len(secret) > longestSecret {
+		if err != nil || len(secret) < minSecretBytes || len(secret) > maxSecretBytes {
 			return nil, fmt.Errorf("line %d is not a secret, which must be %s followed by %d to %d bytes in base64: create one with echo whsec_$(openssl rand -base64 32)",
-				number+1, secretPrefix, shortestSecret, longestSecret)
+				number+1, secretPrefix, minSecretBytes, maxSecretBytes)
 		}
 		secrets = append(secrets, secret)
 	}

@@ -17,11 +17,12 @@ const (
 	// pageEvents and pageBytes limit how many events a webhook reads at once.
 	pageEvents = 100
 	pageBytes  = 256 << 10
-	// firstRetry is the pause after the first failure; it doubles up to longestRetry.
-	firstRetry   = time.Second
-	longestRetry = time.Minute
-	// longestRefusal is how long a refused message can hold up later ones.
-	longestRefusal = 24 * time.Hour
+	// firstRetry is the pause after the first failure; it doubles up to maxRetryDelay.
+	firstRetry    = time.Second
+	maxRetryDelay = time.Minute
+	// maxRefusalTime is how long a message that the receiver keeps rejecting is retried, and so delays the later
+	// messages.
+	maxRefusalTime = 24 * time.Hour
 )
 
 // stream sends the events to one webhook, in order.
@@ -35,13 +36,13 @@ type stream struct {
 	counters counters
 	// wake signals that there may be new events.
 	wake chan struct{}
-	// known is closed once the starting position is replicated. From then on, any leader will send
-	// the events after it.
+	// known is closed once the webhook's starting position is replicated. From then on, any leader will send the events
+	// after that position.
 	known chan struct{}
 	// refusedSince is the time since which the receiver has refused every attempt to send the
 	// waiting message. Only run uses it.
 	refusedSince time.Time
-	// pace spaces the messages to a chat. Only run uses it.
+	// pace spaces out the messages if the webhook posts to a chat. Only the run method uses it.
 	pace chatPace
 
 	mu sync.Mutex // guards the fields below
@@ -59,7 +60,7 @@ type page struct {
 	more bool
 }
 
-// run sends until ctx ends.
+// run sends events to the webhook until ctx ends.
 func (s *stream) run(ctx context.Context) {
 	defer s.sender.close()
 	if !wait.On(ctx, s.known) {
@@ -105,8 +106,9 @@ func (s *stream) unhealthy(ctx context.Context) (names []string, _ error) {
 	return names, err
 }
 
-// read returns the next messages to send. If events are missing, it returns only the message about
-// the loss, so that the message can be rebuilt if more are lost before the receiver is back.
+// read returns the next messages to send. If events were discarded before they could be sent, it returns only the
+// message that reports them as lost. That message can then be rebuilt if more events are lost before the receiver is
+// back.
 func (s *stream) read(ctx context.Context) (page, error) {
 	var events []model.Event
 	var documents [][]byte
@@ -123,7 +125,8 @@ func (s *stream) read(ctx context.Context) (page, error) {
 			return nil
 		}
 		seen, size := 0, 0
-		// The older events have gaps, and each gap would need a message of its own.
+		// Skip to the newest events, which are contiguous. The older stored events have gaps, and each gap would need
+		// its own message about lost events.
 		q := storage.EventQuery{After: max(after, storage.BeforeNewestEvents(newest))}
 		return storage.ListEvents(r, q, func(event model.Event, document []byte) (bool, error) {
 			if event.Sequence != p.end+1 && seen == 0 {
@@ -145,7 +148,7 @@ func (s *stream) read(ctx context.Context) (page, error) {
 	}
 	cluster := s.store.Status().ClusterID
 	if loss != nil {
-		m, err := newLoss(cluster, after+1, p.end, loss.At, "were discarded for newer ones before they could be sent; some may have been for this receiver")
+		m, err := newLostEventsMessage(cluster, after+1, p.end, loss.At, "were discarded for newer ones before they could be sent; some may have been for this receiver")
 		p.messages = []message{m}
 		return p, err
 	}
@@ -175,8 +178,8 @@ func (s *stream) send(ctx context.Context, messages []message) bool {
 	return true
 }
 
-// sendOne retries until the receiver accepts the message or has refused it for a day. A message
-// about a loss is tried only once, because more events may be lost before the next attempt.
+// sendOne retries until the receiver accepts the message or has refused it for a day. A message that reports lost
+// events is tried only once, because more events may be lost before the next attempt.
 func (s *stream) sendOne(ctx context.Context, m message) bool {
 	for {
 		s.begin(m)
@@ -191,7 +194,7 @@ func (s *stream) sendOne(ctx context.Context, m message) bool {
 			s.refusedSince = time.Time{}
 		case s.refusedSince.IsZero():
 			s.refusedSince = s.clock.now()
-		case s.clock.now().Sub(s.refusedSince) >= longestRefusal:
+		case s.clock.now().Sub(s.refusedSince) >= maxRefusalTime:
 			return s.giveUp(ctx, m, failure)
 		}
 		if pause := s.failed(failure, failure.after); !s.clock.pause(ctx, pause) || m.lost > 0 {
@@ -204,7 +207,7 @@ func (s *stream) sendOne(ctx context.Context, m message) bool {
 // notice too, it still gets the next event.
 func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 	lost := m.lost + m.events
-	news, err := newLoss(s.store.Status().ClusterID, m.first, m.sequence, m.at, "could not be sent: this receiver refused for a day")
+	news, err := newLostEventsMessage(s.store.Status().ClusterID, m.first, m.sequence, m.at, "could not be sent: this receiver refused for a day")
 	for failure := refusal; err == nil && failure != nil; {
 		if !s.clock.pause(ctx, s.failed(failure, failure.after)) {
 			return false
@@ -222,7 +225,7 @@ func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 	return true
 }
 
-// at returns the position.
+// at returns the stream's position in the stored events.
 func (s *stream) at() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -266,7 +269,7 @@ func (s *stream) delivered(m message) {
 func (s *stream) failed(err error, least time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pause := max(least, wait.Jitter(wait.Backoff(s.failures, firstRetry, longestRetry), 0.2))
+	pause := max(least, wait.Jitter(wait.Backoff(s.failures, firstRetry, maxRetryDelay), 0.2))
 	next := s.clock.now().Add(pause).UTC()
 	s.status.Error, s.status.NextAttempt = err.Error(), &next
 	s.status.Failed++
@@ -293,8 +296,8 @@ func (s *stream) describe() model.WebhookStatus {
 	return s.status
 }
 
-// hold records why nothing is being sent yet. "" means that sending starts.
-func (s *stream) hold(why string) {
+// setBlockedReason records in the status why nothing is being sent yet. An empty reason means that sending starts.
+func (s *stream) setBlockedReason(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Error = why

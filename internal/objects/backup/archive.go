@@ -16,37 +16,40 @@ import (
 // Store is the part of storage.Store that this package uses.
 type Store = storage.WatchingStore
 
-// Archive makes, lists and reads backups. It is safe for concurrent use, also by several nodes. The zero value has
-// no destination; with one, all fields are required.
+// Archive creates, lists and reads the backups of objects. It is safe for concurrent use, also by several nodes. The
+// zero value has no destination. If Destinations is not empty, all other exported fields are required.
 type Archive struct {
 	Destinations []Destination
 	Store        Store
 	// TempDir returns the directory that holds an export until it is uploaded.
 	TempDir func() (string, error)
-	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
-	Spare  func(dir string) (int64, error)
-	Logger *slog.Logger
-	// ProbeEvery is crm.health_check_interval. Only changes need it.
-	ProbeEvery time.Duration
-	// Published is publications.At. It may be nil.
-	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
+	// SpareBytes returns how many more bytes can be written to the disk of dir before the node's disk alarm is raised.
+	SpareBytes func(dir string) (int64, error)
+	Logger     *slog.Logger
+	// HealthCheckInterval is the setting crm.health_check_interval. It is used only to derive how often collected
+	// changes are written to a file.
+	HealthCheckInterval time.Duration
+	// PublicationsFor returns the names of a deployment's publications that a cluster should have, and the number of
+	// their objects. Package publications provides it. It may be nil.
+	PublicationsFor func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 
 	ids      idSource
 	partials partials
-	merges   changefeed.Merges
+	merges   changefeed.MergeCoordinator
 	long     longMerges
 }
 
-// Configured returns an error if there is no destination.
-func (a *Archive) Configured() error {
+// CheckConfigured returns an error if there is no destination.
+func (a *Archive) CheckConfigured() error {
 	if len(a.Destinations) == 0 {
 		return model.Errorf(model.CodeFailedPrecondition, "no objects are backed up, because the nodes have no destination; an operator must set backup.s3 or backup.directory")
 	}
 	return nil
 }
 
-// List returns the backups of all deployments that have had a key, the newest first. With a cluster, it reads only
-// the folders that hold that cluster's objects. If a destination fails, it returns those at the others with the error.
+// List returns the backups of every deployment that has ever had the given key, newest first. If cluster is not empty,
+// it reads only the folders that hold that cluster's objects. If a destination fails, it returns the backups at the
+// other destinations together with the error.
 func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, failed error) {
 	if !isFolderName(key) || cluster != "" && !isFolderName(cluster) {
 		return nil, nil
@@ -86,14 +89,15 @@ func (a *Archive) Find(ctx context.Context, key, folder string, like model.Objec
 	return Backup{}, cmp.Or(err, error(model.Errorf(model.CodeNotFound, "backup %s is gone, or the leader has other destinations than the node that listed it", like.ID)))
 }
 
-// Latest returns the newest backup, or an error if a user could mean another one. list must not be empty, and
-// must be in the order of List.
+// Latest returns the newest backup, or an error if "latest" is ambiguous: the list spans several projects or clusters,
+// or most objects have vanished since an earlier backup. list must not be empty, and must be in the order of List.
 func Latest(list []Backup) (Backup, error) {
-	newest, err := Newest(list)
+	newest, err := NewestIgnoringPins(list)
 	if err != nil {
 		return Backup{}, err
 	}
-	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
+	// Backups in other folders count as if they were pinned. A class that moved from memory to a volume has left its
+	// old folder behind, and no new backups there ever cause a pin.
 	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && newest.mayLackMostOf(&b) }); at >= 0 {
 		pinned := list[1+at]
 		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",
@@ -102,8 +106,8 @@ func Latest(list []Backup) (Backup, error) {
 	return newest, nil
 }
 
-// Newest is Latest without regard to pins.
-func Newest(list []Backup) (Backup, error) {
+// NewestIgnoringPins is like Latest, but does not fail if most objects have vanished since an earlier backup.
+func NewestIgnoringPins(list []Backup) (Backup, error) {
 	newest := list[0]
 	for _, b := range list {
 		switch {
@@ -117,15 +121,17 @@ func Newest(list []Backup) (Backup, error) {
 	return newest, nil
 }
 
-// PassedOver returns a warning if the list has a backup that looks newer than the one that Latest returns, or "".
-func PassedOver(list []Backup) string {
+// FutureBackupWarning returns a warning if Latest ignores a backup in the list because it is dated in the future.
+// Otherwise it returns "".
+func FutureBackupWarning(list []Backup) string {
 	if oldest := list[len(list)-1]; oldest.ahead && !list[0].ahead {
 		return "backup " + oldest.ID + " is dated in the future, so it does not count as the latest"
 	}
 	return ""
 }
 
-// isFolderName reports whether a name can't lead to another folder. The names of all deployments and clusters are such.
+// isFolderName reports whether name is a single path element that cannot lead to another folder. All valid names of
+// deployments and clusters pass.
 func isFolderName(name string) bool {
 	return name != "" && name != "." && name != ".." && !strings.Contains(name, "/")
 }

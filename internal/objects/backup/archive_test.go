@@ -56,14 +56,14 @@ func TestADamagedCopyIsPassedOver(t *testing.T) {
 		w.must(err)
 		b := w.list("s0")[0]
 		w.must(os.Truncate(b.Files[0], b.Size-1))
-		export, err := w.Check(w.Context(), b)
+		export, err := w.VerifyAndOpen(w.Context(), b)
 		w.must(err)
 		var got strings.Builder
 		if w.must(export(w.Context(), &got)); got.String() != strings.Repeat("s0\n", 100) {
 			w.Errorf("got %q", got.String())
 		}
 		w.must(os.WriteFile(b.Files[1], make([]byte, b.Size), 0o600))
-		if _, err := w.Check(w.Context(), b); model.CodeOf(err) != model.CodeConflict {
+		if _, err := w.VerifyAndOpen(w.Context(), b); model.CodeOf(err) != model.CodeConflict {
 			w.Errorf("with both copies damaged: got %v", err)
 		}
 	})
@@ -74,17 +74,17 @@ func TestBackupsStopAtTheDiskAlarm(t *testing.T) {
 		spool, _ := w.Archive.TempDir()
 		for _, filling := range []string{spool, w.Destinations[0].Directory} {
 			spare := int64(34 << 20)
-			w.Spare = func(dir string) (int64, error) {
+			w.SpareBytes = func(dir string) (int64, error) {
 				if dir == filling {
 					spare -= 1 << 20
 				}
 				return spare, nil
 			}
-			_, _, err := w.Request(w.Context(), w.subject(), "s0", func(_ context.Context, to objects.Output) (int, error) {
+			_, _, err := w.BackUpOnRequest(w.Context(), w.subject(), "s0", func(_ context.Context, to objects.Output) (int, error) {
 				_, err := io.CopyN(to, rand.Reader, 3<<20)
 				return 1, err
 			})
-			if !errors.Is(err, errNoRoom) || len(w.files("*/*")) > 0 {
+			if !errors.Is(err, errNoSpace) || len(w.files("*/*")) > 0 {
 				w.Errorf("got %v and the files %v", err, w.files("*/*"))
 			}
 		}

@@ -17,13 +17,15 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects"
 )
 
-// An export through a guard needs only the lines that its base lacks. The base is what has arrived in an earlier
-// attempt, and the newest backup for the rest.
+// An export through a guard transfers only the lines that the node does not already have. The lines that the node has
+// are called the base. The base consists of the partial export from an earlier failed attempt, followed by the newest
+// backup.
 
-// A node keeps mostPartials files of failed attempts, each for partialLife.
-const mostPartials, partialLife = 64, 24 * time.Hour
+// A node keeps the partial exports of at most maxPartials failed attempts, each for partialLife.
+const maxPartials, partialLife = 64, 24 * time.Hour
 
-// spooled is a compressed export, or its beginning, in a file without a name. The zero value has no file.
+// spooled is a temporary file without a name that holds a compressed export, or the beginning of one. The zero value
+// has no file.
 type spooled struct {
 	file *os.File
 	size int64
@@ -35,7 +37,7 @@ func (s spooled) close() {
 	}
 }
 
-// partials keeps what has arrived of failed attempts. The zero value is ready for use.
+// partials keeps the partial exports of failed backup attempts, by backup folder. The zero value is ready for use.
 type partials struct {
 	// mu guards byFolder.
 	mu       sync.Mutex
@@ -47,7 +49,7 @@ type partial struct {
 	expiry *time.Timer
 }
 
-// take passes the file of a folder to the caller.
+// take removes the partial export of a folder, and returns it. The caller must close it.
 func (p *partials) take(folder string) spooled {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,12 +61,13 @@ func (p *partials) take(folder string) spooled {
 	return kept.spooled
 }
 
-// keep takes a file over, unless the folder has a larger one.
+// keep takes ownership of s, and stores it as the folder's partial export. It closes s instead if the folder already
+// has one at least as large, or if too many are stored.
 func (p *partials) keep(folder string, s spooled) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch kept, is := p.byFolder[folder]; {
-	case s.size <= kept.size, !is && len(p.byFolder) >= mostPartials:
+	case s.size <= kept.size, !is && len(p.byFolder) >= maxPartials:
 		s.close()
 		return
 	case is:
@@ -76,7 +79,7 @@ func (p *partials) keep(folder string, s spooled) {
 	p.byFolder[folder] = partial{s, time.AfterFunc(partialLife, func() { p.take(folder).close() })}
 }
 
-// clear gives the room of all files back.
+// clear closes all partial exports, which frees their disk space.
 func (p *partials) clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +90,7 @@ func (p *partials) clear() {
 	clear(p.byFolder)
 }
 
-// base is that of one attempt.
+// base holds the earlier exports from which one backup attempt can copy unchanged lines.
 type base struct {
 	archive         *Archive
 	folder          string
@@ -95,8 +98,8 @@ type base struct {
 	partial, newest spooled
 }
 
-// fetch implements objects.Output.Base.
-func (b *base) fetch(ctx context.Context) objects.Base {
+// fetch implements objects.Output.FetchBase.
+func (b *base) fetch(ctx context.Context) objects.BaseExports {
 	b.isUsed, b.partial = true, b.archive.partials.take(b.folder)
 	for i := 0; b.newest.file == nil && i < len(b.archive.Destinations); i++ {
 		d := b.archive.Destinations[i]
@@ -114,7 +117,8 @@ func (b *base) fetch(ctx context.Context) objects.Base {
 	}
 }
 
-// download copies the newest backup of a destination, because the export reads it three times, and may take hours.
+// download copies the newest backup at a destination to a local temporary file, because the export reads that backup
+// three times, and may take hours.
 func (b *base) download(ctx context.Context, d Destination) error {
 	found, _, err := d.scan(ctx, b.folder)
 	if found = slices.DeleteFunc(found, Backup.isAside); len(found) == 0 {
@@ -122,8 +126,8 @@ func (b *base) download(ctx context.Context, d Destination) error {
 	}
 	newest := found[len(found)-1]
 	if dir, err := b.archive.TempDir(); err == nil {
-		if spare, err := b.archive.Spare(dir); err == nil && spare < roomMargin+3*newest.Size {
-			return errNoRoom // the new backup needs the room more
+		if spare, err := b.archive.SpareBytes(dir); err == nil && spare < spaceMargin+3*newest.Size {
+			return errNoSpace // the new backup needs the room more
 		}
 	}
 	copied, err := b.archive.spool(func(w io.Writer) error { return checkCopy(ctx, d.in(b.folder), newest, w) })
@@ -138,7 +142,8 @@ func (b *base) download(ctx context.Context, d Destination) error {
 	return nil
 }
 
-// end takes the attempt's own file over, and keeps it for the next attempt if no destination has it.
+// end takes ownership of own, the export that this attempt wrote. If the attempt used a base and no destination has
+// stored the export, end keeps it as a base for the next attempt.
 func (b *base) end(own spooled, isStored bool, cause error) {
 	for _, s := range []spooled{own, b.partial} {
 		if b.isUsed && !isStored {
@@ -147,27 +152,28 @@ func (b *base) end(own spooled, isStored bool, cause error) {
 			s.close()
 		}
 	}
-	if errors.Is(cause, errNoRoom) {
+	if errors.Is(cause, errNoSpace) {
 		b.archive.partials.clear()
 	}
 }
 
-// spool writes a file without a name. The caller must close it, also after an error.
+// spool calls write to fill a temporary file without a name. The caller must close the result, also after an error.
 func (a *Archive) spool(write func(io.Writer) error) (s spooled, _ error) {
 	dir, err := a.TempDir()
 	if err == nil {
-		s.file, err = destination.NamelessFile(dir)
+		s.file, err = destination.UnlinkedTempFile(dir)
 	}
 	if err != nil {
 		return s, err
 	}
-	buffered := bufio.NewWriterSize(a.withinRoom(dir, s.file), 64<<10)
+	buffered := bufio.NewWriterSize(a.withinFreeSpace(dir, s.file), 64<<10)
 	failed := cmp.Or(write(buffered), buffered.Flush())
 	s.size, err = s.file.Seek(0, io.SeekCurrent)
 	return s, cmp.Or(failed, err)
 }
 
-// Spool copies a text to a file without a name, which the caller must close.
+// Spool copies text to a temporary file without a name, and returns a reader of that file. The caller must close the
+// reader.
 func (a *Archive) Spool(text io.Reader) (io.ReadCloser, error) {
 	s, err := a.spool(func(w io.Writer) error {
 		_, err := io.Copy(w, text)

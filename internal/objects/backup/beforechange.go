@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// beforeChangeAtOnce is how many backups before a change work at a time. They have turns of their own, because
-	// rollouts wait for them.
+	// beforeChangeAtOnce is how many pre-change backups (see BackUpBeforeChange) run at a time. They have their own
+	// semaphore, because rollouts wait for them.
 	beforeChangeAtOnce = 8
-	// busyPause is the time until such a backup asks again for a site that carries another transfer.
+	// busyPause is how long a pre-change backup waits before it retries a site that is busy with another transfer.
 	busyPause = 2 * time.Second
 )
 
-// BackUpBefore backs up a cluster that is about to get a revision, or with revision 0 one that the deployment is about
-// to leave. It returns once a destination has the backup, or at once if the cluster has no objects. Shared objects
-// need no backup when a cluster leaves. The text of its error is fit for viewers.
-func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revision uint64) error {
+// BackUpBeforeChange backs up a deployment's objects in a cluster that is about to get the given revision. Revision 0
+// means that the deployment is about to leave the cluster. It returns once a destination has the backup, or immediately
+// if the cluster has no objects. Objects that all clusters share need no backup when one cluster is left. The error
+// text is safe to show to users with the viewer role.
+func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string, revision uint64) error {
 	for began := time.Now(); ; {
 		var err error
-		inTurn(ctx, s.beforeChange, func(turn *objects.Turn) { err = s.tryBefore(ctx, turn, key, cluster, revision, began) })
+		runWithPermit(ctx, s.beforeChange, func(turn *objects.Permit) { err = s.tryBefore(ctx, turn, key, cluster, revision, began) })
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w%s", context.Cause(ctx), s.uncollected(key, cluster, revision))
@@ -35,13 +36,14 @@ func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revis
 		case model.CodeOf(err) != model.CodeThrottled:
 			s.failed.Inc()
 			s.deps.Archive.Logger.Warn("backup of objects before a change failed, will retry", "deployment", key, "cluster", cluster, "err", err)
-			return errors.New(withoutCluster(MessageOf(err), cluster) + s.uncollected(key, cluster, revision))
+			return errors.New(withoutCluster(ViewerMessage(err), cluster) + s.uncollected(key, cluster, revision))
 		}
 		wait.For(ctx, busyPause)
 	}
 }
 
-// uncollected ends the failure of a backup before a unit leaves, if the site's changes are collected.
+// uncollected returns a suffix for the error message of a failed backup before a unit leaves a cluster. The suffix says
+// since when the site's changes are uncollected. It is empty if no changes are collected from the site.
 func (s *Scheduler) uncollected(key, cluster string, revision uint64) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +53,7 @@ func (s *Scheduler) uncollected(key, cluster string, revision uint64) string {
 	return ""
 }
 
-func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, cluster string, revision uint64, asked time.Time) error {
+func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Permit, key, cluster string, revision uint64, asked time.Time) error {
 	archive := s.deps.Archive
 	subject, err := archive.subject(ctx, key)
 	if err != nil {
@@ -62,11 +64,12 @@ func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, clus
 	} else if !slices.Contains(clusters, cluster) {
 		return nil
 	}
-	if err := archive.Configured(); err != nil {
+	if err := archive.CheckConfigured(); err != nil {
 		return err
 	}
 	if cluster == "" {
-		// All clusters ask for the same objects, and the first change may have spoilt them.
+		// All clusters share the same objects, so only the first cluster to change needs a backup. After that first
+		// change, the new revision may already have corrupted the objects.
 		if _, busy := s.sharedBefore.LoadOrStore(key, true); busy {
 			return model.Errorf(model.CodeThrottled, "another cluster is backing up the same objects")
 		}
@@ -80,16 +83,17 @@ func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, clus
 	return err
 }
 
-// backUpNow makes a backup outside the schedule, and returns its id. One destination is enough.
-func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Turn, subject *Subject, like model.ObjectBackup) (string, error) {
-	export := s.deps.export(subject, like.Cluster, func() { turn.StepAside() })
+// backUpNow creates a backup outside the schedule, and returns its id. It succeeds if at least one destination stores
+// the backup.
+func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Permit, subject *Subject, like model.ObjectBackup) (string, error) {
+	export := s.deps.export(subject, like.Cluster, func() { turn.YieldSlot() })
 	b, _, err := s.deps.Archive.backUp(ctx, subject, like, s.deps.Archive.Destinations, export)
 	if len(b.destinations) == 0 {
 		return "", err
 	}
 	s.succeeded.Inc()
-	s.deps.Made(subject.Key, b.ObjectBackup)
-	pause := lookEvery // a release makes a backup for each site, and each listing costs a write of the status
+	s.deps.OnBackupStored(subject.Key, b.ObjectBackup)
+	pause := pollInterval // a release makes a backup for each site, and each listing costs a write of the status
 	if b.Left {
 		pause = 0 // the keeper must know the backup when the site returns
 	}
@@ -97,7 +101,8 @@ func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Turn, subject *
 	return b.ID, nil
 }
 
-// hasBefore reports whether shared objects have a backup before a revision that is as good as one made at a time.
+// hasBefore reports whether the objects that all clusters share already have an undamaged pre-change backup for a
+// revision, created no earlier than at (allowing for clock skew).
 func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at time.Time) bool {
 	return slices.ContainsFunc(a.Destinations, func(d Destination) bool {
 		found, _, _ := d.scan(ctx, s.folderOf("")) // the backup that follows reports a failure
@@ -107,22 +112,23 @@ func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at
 	})
 }
 
-// IsBefore reports whether a backup was made just before a revision of a deployment, and not of an earlier one with
-// the same key.
-func (b *Backup) IsBefore(d *model.Deployment, revision uint64) bool {
-	return b.Before == revision && b.IsOf(d)
+// IsBeforeRevision reports whether b was created just before the given revision of d was rolled out. It is false for a
+// backup of an earlier deployment with the same key.
+func (b *Backup) IsBeforeRevision(d *model.Deployment, revision uint64) bool {
+	return b.Before == revision && b.BelongsTo(d)
 }
 
-// IsOf reports whether a backup was made of a deployment, in any project, and not of an earlier one with the same key.
-func (b *Backup) IsOf(d *model.Deployment) bool { return b.life == lifeOf(d) }
+// BelongsTo reports whether b is a backup of d, in whichever project, and not of an earlier deployment with the same
+// key.
+func (b *Backup) BelongsTo(d *model.Deployment) bool { return b.incarnation == incarnationOf(d) }
 
-// Predates reports whether a backup is older than a revision, which may be nil. It then belongs to another revision
-// with that number, because a restored state uses numbers again.
+// Predates reports whether b is older than the revision r, which may be nil. If so, the revision number that b records
+// refers to a different revision, because revision numbers are reused after the control plane's state is restored.
 func (b *Backup) Predates(r *model.Revision) bool {
 	return r != nil && max(b.CreatedAt.Unix(), b.returnedTo) < r.CreatedAt.Unix()
 }
 
-// precedes reports whether a backup was made just before the subject's revision with a number.
+// precedes reports whether b was created just before the given revision of this deployment was rolled out.
 func (s *Subject) precedes(b *Backup, revision uint64) bool {
-	return b.IsBefore(&s.Deployment, revision) && !b.Predates(s.history.Find(revision))
+	return b.IsBeforeRevision(&s.Deployment, revision) && !b.Predates(s.history.Find(revision))
 }

@@ -107,9 +107,9 @@ func inChain(t *testing.T, seed uint64, keep uint32, keepChanges model.Duration,
 func (c *chain) elect(overlap time.Duration) {
 	time.AfterFunc(overlap, c.depose)
 	c.scheduler = NewScheduler(Deps{
-		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
-		Offline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
-		Written: func(site, _ string) (written string, at time.Time) {
+		Archive: c.Archive, Export: c.export, ReadChanges: c.changes, OnReportChanged: func(string) {}, OnBackupStored: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
+		IsOffline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
+		WriteMarker: func(site, _ string) (written string, at time.Time) {
 			c.set(func() {
 				if site != c.offline {
 					written, at = c.disks[site].written(), time.Now()
@@ -140,7 +140,7 @@ func (c *chain) reach(ctx context.Context, site string, work func(*disk) error) 
 func (c *chain) export(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, to objects.Output) (count int, _ error) {
 	err := c.reach(ctx, site, func(d *disk) (err error) {
 		next := uint64(len(d.sales))
-		to.Reached(objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}})
+		to.OnPosition(objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}})
 		count, err = d.export(to, next)
 		return err
 	})
@@ -154,18 +154,18 @@ func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.Unit
 		if d.isFull {
 			return model.Errorf(model.CodeClusterFailed, "no space left on device")
 		}
-		if read.Begins {
+		if read.BeginsEpoch {
 			d.epoch, after, c.histories[read.From.Epoch] = read.From.Epoch, next, d
 		} else if d.epoch != read.From.Epoch || after > d.given {
 			return objects.ErrEpochEnded
 		}
-		d.given, read.Written, read.Reached = next, d.written(), objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}}
+		d.given, read.WriteMarker, read.ReachedPosition = next, d.written(), objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}}
 		changed := slices.DeleteFunc(d.between(after, next), func(s sale) bool { return s.id == d.forgets })
 		if len(changed) == 0 { // as with a real guard
-			read.Reached.Shards[tillShard] = after
+			read.ReachedPosition.Shards[tillShard] = after
 		}
 		for _, s := range changed {
-			if err := read.Each(objects.Change{Object: s.object(), Deleted: s.value == "", After: after, UpTo: next, At: time.Now()}); err != nil {
+			if err := read.OnChange(objects.Change{Object: s.object(), Deleted: s.value == "", AfterSequence: after, UpToSequence: next, ReadAt: time.Now()}); err != nil {
 				return err
 			}
 		}
@@ -247,7 +247,7 @@ func (c *chain) judgeIndex() {
 	c.must(err)
 	keptFrom, lines := c.subject().firstKeptDay(), c.newestLines()
 	for site, record := range index.Sites {
-		for _, e := range append(record.Ended, changefeed.EndedEpoch{EpochRecord: record.EpochRecord}) {
+		for _, e := range append(record.EndedEpochs, changefeed.EndedEpoch{EpochRecord: record.EpochRecord}) {
 			d := c.histories[e.Epoch]
 			if d == nil {
 				continue
@@ -281,7 +281,7 @@ func (c *chain) judgeMerge(site string, until time.Time) (lacks []sale) {
 		return nil
 	}
 	var got, want bytes.Buffer
-	export, err := c.Check(c.Context(), b)
+	export, err := c.VerifyAndOpen(c.Context(), b)
 	c.must(err)
 	c.must(export(c.Context(), &got))
 	_, err = d.export(&want, next)

@@ -13,10 +13,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
-// backup is refused before its first object, and a restore needs no room on the node's disk. It marks each copy
-// that it finds damaged.
-func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Context, io.Writer) error, err error) {
+// VerifyAndOpen verifies the checksum of a whole backup, and returns a function that streams the export from an intact
+// copy. A damaged backup is thus rejected before its first object is used, and a restore needs no space on the node's
+// disk. Each damaged copy that it finds gets a .damaged marker file.
+func (a *Archive) VerifyAndOpen(ctx context.Context, b Backup) (export func(context.Context, io.Writer) error, err error) {
 	for _, d := range b.destinations {
 		folder := d.in(b.folder)
 		if err = checkCopy(ctx, folder, b, io.Discard); err == nil {
@@ -36,14 +36,15 @@ func (a *Archive) explainCopy(ctx context.Context, d Destination, b Backup, err 
 	switch {
 	case errors.Is(err, errDiffers):
 		a.markDamaged(ctx, d, b)
-		return model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
+		return model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.SettingName)
 	case destination.IsArchived(err):
-		return model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
+		return model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.SettingName)
 	}
 	return d.failure(err)
 }
 
-// checkCopy copies the compressed export, and returns errDiffers if that or its receipt is damaged.
+// checkCopy copies a backup's compressed export to the writer to. It returns errDiffers if the export does not match
+// the checksum in the backup's .sha256 file (the receipt).
 func checkCopy(ctx context.Context, folder destination.Destination, b Backup, to io.Writer) error {
 	var sum []byte
 	err := read(ctx, folder, b.receiptName(), func(r io.Reader) (err error) {
@@ -56,13 +57,14 @@ func checkCopy(ctx context.Context, folder destination.Destination, b Backup, to
 	return verify(ctx, folder, b.dataName(), string(sum), to)
 }
 
-// markDamaged marks one copy of a backup. Its event also makes the leader list the backups again.
+// markDamaged writes a .damaged marker file next to one copy of a backup, and records an event. The event also makes
+// the leader list the backups again.
 func (a *Archive) markDamaged(ctx context.Context, d Destination, b Backup) {
 	const text = "This backup did not match its checksum. The mark goes when an export or import finds it intact.\n"
 	if err := a.put(ctx, d, b.folder, b.ID+damagedSuffix, int64(len(text)), strings.NewReader(text)); err != nil {
 		a.Logger.Warn("cannot mark a damaged backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
 	}
 	if key, _, _ := strings.Cut(b.folder, "/"); !b.marked {
-		a.tell(ctx, key, b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.Setting))
+		a.recordEvent(ctx, key, b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.SettingName))
 	}
 }

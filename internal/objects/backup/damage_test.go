@@ -41,7 +41,7 @@ func TestADamagedBackupIsReplaced(t *testing.T) {
 				last := w.list("s0")[0]
 				w.must(os.Truncate(w.files("s0/" + last.ID + "*" + suffix)[0], 10))
 				for range 2 {
-					if _, err := w.Check(w.Context(), w.list("s0")[0]); model.CodeOf(err) != model.CodeConflict {
+					if _, err := w.VerifyAndOpen(w.Context(), w.list("s0")[0]); model.CodeOf(err) != model.CodeConflict {
 						w.Errorf("got %v, want that it is damaged", err)
 					}
 				}
@@ -69,7 +69,7 @@ func TestAMendedBackupLosesItsMark(t *testing.T) {
 		w.must(err)
 		for _, content := range [][]byte{whole[1:], whole} {
 			w.must(os.WriteFile(file, content, 0o600))
-			if _, err := w.Check(w.Context(), w.list("s0")[0]); w.list("s0")[0].Damaged != (len(content) < len(whole)) {
+			if _, err := w.VerifyAndOpen(w.Context(), w.list("s0")[0]); w.list("s0")[0].Damaged != (len(content) < len(whole)) {
 				w.Errorf("with %d of %d bytes: got %v and %+v", len(content), len(whole), err, w.list("s0"))
 			}
 		}
@@ -101,7 +101,7 @@ func TestWhatRetentionLeavesAlone(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		const pinned, future = "19990101T000000Z-00000001", "20990101T000000Z-00000001"
 		s := w.subject()
-		planted := []string{pinned + destination.ExportSuffix, pinned + pinSuffix, future + destination.ExportSuffix, future + ".requested-99-" + lifeOf(&s.Deployment) + ".sha256"}
+		planted := []string{pinned + destination.ExportSuffix, pinned + pinSuffix, future + destination.ExportSuffix, future + ".requested-99-" + incarnationOf(&s.Deployment) + ".sha256"}
 		for _, name := range planted {
 			w.must(w.put(w.Context(), w.Destinations[0], s.folderOf("s0"), name, 1, strings.NewReader("x")))
 		}
@@ -110,7 +110,7 @@ func TestWhatRetentionLeavesAlone(t *testing.T) {
 			w.must(err)
 		}
 		w.holds("s0", "100r 100r 100r 99r")
-		if latest, err := Latest(w.list("s0")); err != nil || latest.ID == future || !strings.Contains(PassedOver(w.list("s0")), future) || len(w.files("s0/"+pinned+"*")) != 2 {
+		if latest, err := Latest(w.list("s0")); err != nil || latest.ID == future || !strings.Contains(FutureBackupWarning(w.list("s0")), future) || len(w.files("s0/"+pinned+"*")) != 2 {
 			w.Errorf("the latest is %s (%v), and the files are %q", latest.ID, err, w.files("s0/*"))
 		}
 		document, err := model.EncodeDeployment(model.Deployment{Key: "till", PackageName: "p", ClassKey: "C"})

@@ -36,11 +36,11 @@ func TestTheDefaultReadsOnlyThroughGuards(t *testing.T) {
 func TestNodesFindEachOtherAtTheDestination(t *testing.T) {
 	inWorld(t, 0, 2, func(w *world) {
 		var told atomic.Int32
-		start := func(own, other string, d Destination) (_ *Sharing, stop func()) {
-			s := &Sharing{
-				Archive: &Archive{Destinations: []Destination{d}, Logger: w.Logger, Spare: w.Spare},
-				Nodes:   func() (string, []string) { return own, []string{other} },
-				Shared:  func(context.Context) { told.Add(1) },
+		start := func(own, other string, d Destination) (_ *SharedDestinationCheck, stop func()) {
+			s := &SharedDestinationCheck{
+				Archive:  &Archive{Destinations: []Destination{d}, Logger: w.Logger, SpareBytes: w.SpareBytes},
+				Nodes:    func() (string, []string) { return own, []string{other} },
+				OnShared: func(context.Context) { told.Add(1) },
 			}
 			ctx, cancel := context.WithCancel(w.Context())
 			var running sync.WaitGroup
@@ -55,13 +55,13 @@ func TestNodesFindEachOtherAtTheDestination(t *testing.T) {
 		defer stopFirst()
 		_, stop := start("n2", "n1", w.Destinations[1])
 		stop()
-		if got := first.Trouble(); got != model.ReasonDestinationNotShared || told.Load() != 0 {
+		if got := first.ProblemReason(); got != model.ReasonDestinationNotShared || told.Load() != 0 {
 			w.Errorf("with two directories, got %q and %d calls", got, told.Load())
 		}
 		second, stop := start("n2", "n1", w.Destinations[0])
 		stop()
 		w.pass(time.Hour)
-		if got := first.Trouble() + second.Trouble(); got != "" || told.Load() != 2 {
+		if got := first.ProblemReason() + second.ProblemReason(); got != "" || told.Load() != 2 {
 			w.Errorf("with one directory, got %q and %d calls, want one for each node", got, told.Load())
 		}
 	})

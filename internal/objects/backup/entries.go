@@ -13,10 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An entry is published if the present file of a publication for its site has its id and key. All others are the
-// site's own, and only those can be lost.
+// An entry of an object counts as published if the current file of one of the site's publications has the same object
+// id and entry key. All other entries are the site's "own" entries. Only own entries can be lost, because published
+// entries can be delivered again.
 
-// objectSource passes objects that name their collections to visit.
+// objectSource iterates over objects, and calls visit for each. Every object has its Collection set.
 type objectSource func(visit func(model.Object) error) error
 
 func (a *Archive) objectsOf(ctx context.Context, b Backup) objectSource {
@@ -25,7 +26,8 @@ func (a *Archive) objectsOf(ctx context.Context, b Backup) objectSource {
 	}
 }
 
-// entrySet has a hash of each entry's value, by a hash of its place. So a million entries take about 40 MB.
+// entrySet is a set of object entries. It maps a hash of each entry's address (collection, partition, object id and
+// key) to a hash of its value. A million entries take about 40 MB.
 type entrySet map[uint64]uint64
 
 var entrySeed = maphash.MakeSeed()
@@ -48,7 +50,7 @@ func (set entrySet) add(o model.Object) error {
 	return nil
 }
 
-// dropEqual removes the entries that an object has with the same values.
+// dropEqual removes from the set each entry that o has with the same value.
 func (set entrySet) dropEqual(o model.Object) error {
 	for key, value := range o.Entries {
 		if place := placeOf(o, key); set[place] == hashOf(value) {
@@ -58,7 +60,7 @@ func (set entrySet) dropEqual(o model.Object) error {
 	return nil
 }
 
-// dropKeys removes the entries that an object has, whatever their values.
+// dropKeys removes from the set each entry that o has, whatever its value.
 func (set entrySet) dropKeys(o model.Object) error {
 	for key := range o.Entries {
 		delete(set, placeOf(o, key))
@@ -74,8 +76,8 @@ func (set entrySet) keysIn(o model.Object) []string {
 	})
 }
 
-// ownEntries returns the own entries of a backup. It leaves out the shards that the site's unit no longer has, because
-// only --lose-objects removes a shard.
+// ownEntries returns the entries of a backup that do not come from a publication. It leaves out the shards that the
+// site's unit no longer has, because a shard is removed only when a user allows it with --lose-objects.
 func (a *Archive) ownEntries(ctx context.Context, s *Subject, b Backup) (entrySet, error) {
 	own, volume := entrySet{}, s.unitIn(b.Cluster).Volume
 	err := a.objectsOf(ctx, b)(func(o model.Object) error {
@@ -89,7 +91,7 @@ func (a *Archive) ownEntries(ctx context.Context, s *Subject, b Backup) (entrySe
 	}
 	published, err := a.publicationsAt(ctx, s.Key, b.Cluster)
 	for i := 0; i < len(published) && len(own) > 0; i++ {
-		unread := a.ReadPublished(ctx, s.Key, &published[i], func(export io.Reader) error {
+		unread := a.ReadPublicationFile(ctx, s.Key, &published[i], func(export io.Reader) error {
 			return readExport(export, func(*objects.Header) {}, own.dropKeys)
 		})
 		if unread != nil {
@@ -101,11 +103,11 @@ func (a *Archive) ownEntries(ctx context.Context, s *Subject, b Backup) (entrySe
 
 // publicationsAt returns the publications that a cluster shall have.
 func (a *Archive) publicationsAt(ctx context.Context, key, cluster string) (wanted []storage.Publication, _ error) {
-	if a.Published == nil {
+	if a.PublicationsFor == nil {
 		return nil, nil
 	}
 	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-		names, _, err := a.Published(r, key, cluster)
+		names, _, err := a.PublicationsFor(r, key, cluster)
 		if err != nil {
 			return err
 		}
@@ -116,7 +118,8 @@ func (a *Archive) publicationsAt(ctx context.Context, key, cluster string) (want
 	return wanted, err
 }
 
-// lacking returns the own entries of a backup that later objects lack, or have with other values.
+// lacking returns the entries of backup b that the objects in later lack or have with different values. It ignores
+// entries that come from a publication.
 func (a *Archive) lacking(ctx context.Context, s *Subject, b Backup, later objectSource) (entrySet, error) {
 	own, err := a.ownEntries(ctx, s, b)
 	if len(own) == 0 || err != nil {

@@ -13,9 +13,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file begins and ends the epochs of a feed, because that needs backups.
+// This file begins and ends the epochs of a change feed. An epoch is one unbroken write history of a site's volume. The
+// code is here, and not in package changefeed, because it needs backups.
 
-// siteJob is a step of the collector.
+// siteJob carries out one step of the change collector for one site, with access to the backups.
 type siteJob struct {
 	*Archive
 	*changefeed.Step
@@ -23,21 +24,24 @@ type siteJob struct {
 	subject *Subject
 }
 
-// vouchesFor reports whether a backup with an epoch's id has its history. One after the last read may be from an old disk,
-// unless the epoch began with it.
-func vouchesFor(e changefeed.EpochRecord, b Backup) bool {
+// isKnownToBeInEpoch reports whether a backup that carries the id of epoch e certainly belongs to that epoch's write
+// history. A backup created after the last read of changes may come from an older copy of the disk, unless it is a
+// merged backup or the epoch's first backup.
+func isKnownToBeInEpoch(e changefeed.EpochRecord, b Backup) bool {
 	return b.Merged || b.has(firstSuffix) || !b.CreatedAt.After(e.CompleteUntil)
 }
 
-// putBackup adds the objects of a backup to the feed, with the numbers of a position that it has reached.
+// putBackup adds all objects of a backup to the change feed. It labels them with the sequence numbers of at, a position
+// that the backup has reached.
 func (j *siteJob) putBackup(ctx context.Context, b Backup, at objects.Position) error {
-	return j.feedOf(j.subject.folder()).PutWhole(ctx, b.Cluster, at, func(visit func(model.Object) error) error {
+	return j.feedOf(j.subject.folder()).PutFullBackup(ctx, b.Cluster, at, func(visit func(model.Object) error) error {
 		return j.eachObject(ctx, b, func(*objects.Header) {}, visit)
 	})
 }
 
-// begin starts an epoch, whose id is like that of a backup, with a whole backup.
-// The backup follows the position, so the first changes may repeat some of it.
+// begin starts a new epoch at the site, and creates the epoch's first full backup. The backup is taken after the
+// epoch's starting position, so the first collected changes may repeat writes that the backup has. An epoch's id has
+// the same format as a backup's id.
 func (j *siteJob) begin(ctx context.Context) error {
 	if restore, err := j.lastRestore(ctx, j.subject.Key, j.Cluster); err != nil || restore.Step == model.RestoreSwitching { // the epoch must be younger than the switch
 		return cmp.Or(err, error(model.Errorf(model.CodeConflict, "a restore is switching the claim")))
@@ -47,16 +51,16 @@ func (j *siteJob) begin(ctx context.Context) error {
 		return err
 	}
 	returnedVolume := j.VolumeID
-	reached, err := j.Ask(ctx, objects.ChangeRead{From: objects.Position{Epoch: nextEpoch(j.Record)}, Begins: true})
+	reached, err := j.RequestChanges(ctx, objects.ChangeRead{From: objects.Position{Epoch: nextEpoch(j.Record)}, BeginsEpoch: true})
 	if err != nil {
 		return err
 	}
-	// After a restore, the user may want to try an older backup next.
-	b, _, err := j.backUp(ctx, j.subject.keepingAll(), model.ObjectBackup{Cluster: j.Cluster}, j.Destinations, j.deps.export(j.subject, j.Cluster, j.Slow))
+	// This backup removes no old backups, because after a restore the user may want to try an older backup next.
+	b, _, err := j.backUp(ctx, j.subject.keepingAll(), model.ObjectBackup{Cluster: j.Cluster}, j.Destinations, j.deps.export(j.subject, j.Cluster, j.OnSlow))
 	if len(b.destinations) == 0 {
 		return err
 	}
-	j.deps.Made(j.subject.Key, b.ObjectBackup)
+	j.deps.OnBackupStored(j.subject.Key, b.ObjectBackup)
 	if b.position.Epoch != reached.Epoch {
 		return model.Errorf(model.CodeConflict, "the volume has changed during the first backup")
 	}
@@ -64,21 +68,21 @@ func (j *siteJob) begin(ctx context.Context) error {
 		return err
 	}
 	if returned != nil && returnedVolume == j.VolumeID {
-		returned.Unsaved = false
+		returned.NeedsLossCheck = false
 		if err := j.closeReturned(ctx, returned.EpochRecord); err != nil {
 			return err
 		}
 	}
 	j.Record.EpochRecord = changefeed.EpochRecord{Position: reached, CompleteUntil: b.CreatedAt}
-	if last := len(j.Record.Ended) - 1; last >= 0 && !j.Record.Ended[last].GapUntil.IsZero() {
-		j.Record.Ended[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
+	if last := len(j.Record.EndedEpochs) - 1; last >= 0 && !j.Record.EndedEpochs[last].GapUntil.IsZero() {
+		j.Record.EndedEpochs[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
 	}
-	j.TidiesOn = j.Record.IsUndecided()
-	if err := j.putBackup(ctx, b, reached); err != nil || len(j.Record.Ended) > 0 {
+	j.NeedsFinalizing = j.Record.HasPendingLossCheck()
+	if err := j.putBackup(ctx, b, reached); err != nil || len(j.Record.EndedEpochs) > 0 {
 		return err
 	}
 	if other := j.otherSiteOf(ctx, b.volume()); other != "" {
-		j.tell(ctx, j.subject.Key, j.Cluster, model.EventWarning, model.ReasonVolumeOfAnotherSite,
+		j.recordEvent(ctx, j.subject.Key, j.Cluster, model.EventWarning, model.ReasonVolumeOfAnotherSite,
 			j.Cluster+" has the volume of "+other+", or a copy of it, so the changes have those objects under both names; see Read the files in docs/changes.md")
 	}
 	return nil
@@ -87,7 +91,7 @@ func (j *siteJob) begin(ctx context.Context) error {
 // nextEpoch returns an id that sorts after the site's earlier epochs, also if a clock was wrong.
 func nextEpoch(record changefeed.SiteRecord) string {
 	at := time.Now()
-	for _, e := range record.Ended {
+	for _, e := range record.EndedEpochs {
 		text, _, _ := strings.Cut(e.Epoch, "-")
 		if began, err := time.Parse(idTime, text); err == nil && at.Before(began.Add(time.Second)) {
 			at = began.Add(time.Second)
@@ -96,7 +100,7 @@ func nextEpoch(record changefeed.SiteRecord) string {
 	return newID(at)
 }
 
-// otherSiteOf returns a present or retired site that has had a volume, or "".
+// otherSiteOf returns the name of another current or retired site that has used the same volume, or "".
 func (j *siteJob) otherSiteOf(ctx context.Context, volume volumeMark) string {
 	if volume.id == "" {
 		return ""
@@ -106,7 +110,7 @@ func (j *siteJob) otherSiteOf(ctx context.Context, volume volumeMark) string {
 			return u.Cluster
 		}
 	}
-	for _, site := range j.Retired {
+	for _, site := range j.RetiredSites {
 		all, _ := j.List(ctx, j.subject.Key, site) // only the Warning depends on it
 		if slices.ContainsFunc(all, func(b Backup) bool { return b.volume().id == volume.id }) {
 			return site
@@ -115,14 +119,15 @@ func (j *siteJob) otherSiteOf(ctx context.Context, volume volumeMark) string {
 	return ""
 }
 
-// findReturned returns the ended epoch that the volume continues, or nil. It reads the unsent changes of that epoch.
+// findReturned detects that an old disk is back: it returns the ended epoch that the site's current volume continues,
+// or nil. It also collects the changes of that epoch that were not read before.
 func (j *siteJob) findReturned(ctx context.Context) (*changefeed.EndedEpoch, error) {
-	for at := range slices.Backward(j.Record.Ended) {
-		e := &j.Record.Ended[at]
+	for at := range slices.Backward(j.Record.EndedEpochs) {
+		e := &j.Record.EndedEpochs[at]
 		if e.GapUntil.IsZero() { // a restore has set its claim aside
 			continue
 		}
-		reached, err := j.ReadFrom(ctx, e.EpochRecord)
+		reached, err := j.CollectSince(ctx, e.EpochRecord)
 		if err == nil {
 			e.Position = reached
 			return e, nil
@@ -134,40 +139,43 @@ func (j *siteJob) findReturned(ctx context.Context) (*changefeed.EndedEpoch, err
 	return nil, nil //nolint:nilnil // most volumes continue no epoch
 }
 
-// closeReturned closes the loss of an epoch whose disk is back. Values may have changed since, so no comparison shows that.
+// closeReturned closes the data loss that was recorded for epoch e, because the epoch's disk is back. Comparing backups
+// could not show that the data is back, because values may have changed since.
 func (j *siteJob) closeReturned(ctx context.Context, e changefeed.EpochRecord) error {
-	loss, err := j.newestOf(ctx, func(b Backup) bool { return b.IsOpenLoss() && b.position.Epoch == e.Epoch && vouchesFor(e, b) })
+	loss, err := j.newestOf(ctx, func(b Backup) bool { return b.IsOpenLoss() && b.position.Epoch == e.Epoch && isKnownToBeInEpoch(e, b) })
 	if loss.ID == "" {
 		return err
 	}
 	return j.closeLoss(ctx, j.subject.Key, loss, "its disk is back")
 }
 
-// tidy does the work that follows the end of an epoch. It needs only the destinations.
-func (j *siteJob) tidy(ctx context.Context) error {
-	for at, e := range j.Record.Ended {
+// finalizeEpochs does the work that follows the end of an epoch: it decides whether data was lost, and adds the epoch's
+// last writes to the feed. It needs only the destinations, not the site.
+func (j *siteJob) finalizeEpochs(ctx context.Context) error {
+	for at, e := range j.Record.EndedEpochs {
 		next := j.Record.Epoch
-		if at+1 < len(j.Record.Ended) {
-			next = j.Record.Ended[at+1].Epoch
+		if at+1 < len(j.Record.EndedEpochs) {
+			next = j.Record.EndedEpochs[at+1].Epoch
 		}
-		if !e.Unsaved || next == "" {
+		if !e.NeedsLossCheck || next == "" {
 			continue
 		}
 		restore, err := j.lastRestore(ctx, j.subject.Key, j.Cluster)
-		j.TidiesOn = true
-		// The backup of the replaced objects has the epoch's last writes.
+		j.NeedsFinalizing = true
+		// Wait for the restore, because its backup of the replaced objects contains the epoch's last writes.
 		j.AwaitsRestore = restore.Step == model.RestoreSwitching || restore.Step == model.RestoreSaving && restore.RestoresLoss() && !restore.Stuck
 		if err != nil || j.AwaitsRestore {
 			return err
 		}
-		j.Record.Ended[at].Unsaved = false
+		j.Record.EndedEpochs[at].NeedsLossCheck = false
 		return j.decideEnded(ctx, e.EpochRecord, next, restore.LastSwitch())
 	}
 	return j.addLastBackup(ctx)
 }
 
-// decideEnded judges the merge of an epoch against the first backup of the next one. Before that, it judges each backup
-// that is newer than the changes, because those may be from the same disk or from an old one.
+// decideEnded decides whether the end of epoch e has lost data. It merges the epoch's changes into its last backup, and
+// compares the result with the first backup of the next epoch. Before that, it checks in the same way each backup that
+// is newer than the collected changes, because such a backup may come from the same disk or from an older copy.
 func (j *siteJob) decideEnded(ctx context.Context, e changefeed.EpochRecord, next string, restore model.RestoreSwitch) error {
 	end := &ending{began: e.Epoch, restore: restore}
 	var newer []Backup
@@ -175,10 +183,10 @@ func (j *siteJob) decideEnded(ctx context.Context, e changefeed.EpochRecord, nex
 		isOwn := b.position.Epoch == e.Epoch && !b.Replaced
 		if b.position.Epoch == next && !b.Replaced {
 			end.next = b
-		} else if isOwn && !vouchesFor(e, b) {
+		} else if isOwn && !isKnownToBeInEpoch(e, b) {
 			newer = append(newer, b)
 		}
-		return isOwn && vouchesFor(e, b)
+		return isOwn && isKnownToBeInEpoch(e, b)
 	})
 	if err != nil {
 		return err
@@ -204,17 +212,19 @@ func (j *siteJob) decideEnded(ctx context.Context, e changefeed.EpochRecord, nex
 	return j.decideAnew(ctx, end, err)
 }
 
-// decideAnew decides an ending with the present list of backups. unmerged is why its last one lacks changes, or nil.
+// decideAnew lists the backups again, and records a data loss if end has caused one. unmerged is the error that kept
+// the collected changes from being merged into end.last, or nil.
 func (j *siteJob) decideAnew(ctx context.Context, end *ending, unmerged error) error {
 	end.all, _ = j.List(ctx, j.subject.Key, j.Cluster) // a destination that has answered before is enough
 	if unmerged != nil && !end.isWanted() {
 		end.until = end.last.CreatedAt
-		return j.openLoss(ctx, j.subject.Key, end, ", but lacks the later changes ("+MessageOf(unmerged)+")")
+		return j.openLoss(ctx, j.subject.Key, end, ", but lacks the later changes ("+ViewerMessage(unmerged)+")")
 	}
 	return j.decide(ctx, j.subject, end, j.objectsOf(ctx, end.next))
 }
 
-// newestOf returns the site's newest intact backup that matches, or an empty one. Each has its position by then.
+// newestOf returns the site's newest undamaged backup for which matches returns true, or an empty Backup. It loads each
+// backup's position before it calls matches.
 func (j *siteJob) newestOf(ctx context.Context, matches func(Backup) bool) (Backup, error) {
 	all, failed := j.List(ctx, j.subject.Key, j.Cluster)
 	for _, b := range all {
@@ -231,13 +241,14 @@ func (j *siteJob) newestOf(ctx context.Context, matches func(Backup) bool) (Back
 	return Backup{}, failed
 }
 
-// addLastBackup gives the feed the writes after the last read, if a restore or a drain has saved them.
+// addLastBackup adds to the feed the writes after the last read of changes, if a backup has saved them: either the
+// backup of the objects that a restore replaced, or the backup before the unit left the site.
 func (j *siteJob) addLastBackup(ctx context.Context) error {
 	recordOf := func(b Backup) (*changefeed.EpochRecord, *time.Time) {
-		at := slices.IndexFunc(j.Record.Ended, func(e changefeed.EndedEpoch) bool { return e.Epoch == b.position.Epoch && !e.GapUntil.IsZero() })
+		at := slices.IndexFunc(j.Record.EndedEpochs, func(e changefeed.EndedEpoch) bool { return e.Epoch == b.position.Epoch && !e.GapUntil.IsZero() })
 		switch {
 		case b.Replaced && at >= 0:
-			return &j.Record.Ended[at].EpochRecord, &j.Record.Ended[at].GapUntil
+			return &j.Record.EndedEpochs[at].EpochRecord, &j.Record.EndedEpochs[at].GapUntil
 		case b.Left && j.Record.Epoch != "" && b.position.Epoch == j.Record.Epoch && b.CreatedAt.After(j.Record.CompleteUntil):
 			return &j.Record.EpochRecord, new(time.Time)
 		}
@@ -245,13 +256,13 @@ func (j *siteJob) addLastBackup(ctx context.Context) error {
 	}
 	last, err := j.newestOf(ctx, func(b Backup) bool {
 		record, _ := recordOf(b)
-		return record != nil && !record.IsBeyond(b.position)
+		return record != nil && !record.IsAheadOf(b.position)
 	})
 	if last.ID == "" {
 		return err
 	}
 	record, gapUntil := recordOf(last)
-	if last.position.IsBeyond(record.Position) {
+	if last.position.IsAheadOf(record.Position) {
 		err = j.putBackup(ctx, last, last.position)
 	}
 	record.CompleteUntil, *gapUntil = last.CreatedAt, time.Time{}

@@ -14,41 +14,43 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file connects package changefeed to the destinations, and to the keeper of a deployment.
+// This file connects package changefeed to the backup destinations, and to the keeper (the goroutine that schedules one
+// deployment's backups).
 
 // readsAtOnce is how many reads of changes work at a time, for all deployments.
 const readsAtOnce = 32
 
-// fileEvery returns the time between two files of a feed. Like the reports of the sites, it follows the probes, so
-// it is a minute by default, and less in a dev node.
-func (a *Archive) fileEvery() time.Duration { return min(time.Minute, 20*a.ProbeEvery) }
+// fileEvery returns the time between two files of a change feed. Like the interval of the sites' reports, it is derived
+// from the health check interval. It is a minute by default, and shorter on a dev node.
+func (a *Archive) fileEvery() time.Duration { return min(time.Minute, 20*a.HealthCheckInterval) }
 
-// feedOf takes Subject.folder. The last destination is S3, if that is set. The archive must have a destination.
+// feedOf returns the change feed of a deployment; folder is the result of Subject.folder. The feed is at the last
+// destination, which is S3 if S3 is configured. The archive must have a destination.
 func (a *Archive) feedOf(folder string) changefeed.Feed {
 	return a.feedAt(a.Destinations[len(a.Destinations)-1], folder)
 }
 
 func (a *Archive) feedAt(d Destination, folder string) changefeed.Feed {
-	return changefeed.Feed{Place: feedPlace{a, d, path.Join("..", destination.ChangesFolder, folder)}, Folder: folder, Every: a.fileEvery()}
+	return changefeed.Feed{Storage: feedPlace{a, d, path.Join("..", destination.ChangesFolder, folder)}, Folder: folder, FileInterval: a.fileEvery()}
 }
 
-// collect runs the collector of a keeper until ctx ends.
+// collect collects the changes of the keeper's deployment until ctx ends.
 func (k *keeper) collect(ctx context.Context) {
 	archive := k.deps.Archive
 	changefeed.Collect(ctx, changefeed.Deps{
-		Key: k.key, Logger: archive.Logger, Every: archive.fileEvery(), Subject: k.feedSubject, Offline: k.deps.Offline, Written: k.deps.Written,
-		Reading: k.reading, BackingUp: k.backingUp, LastBackups: k.takeLastBackups, Report: k.noteFeed,
-		Decided: func(cluster string) { k.listAgain(k.key, cluster, 0) },
+		Key: k.key, Logger: archive.Logger, FileInterval: archive.fileEvery(), Subject: k.feedSubject, IsOffline: k.deps.IsOffline, WriteMarker: k.deps.WriteMarker,
+		ReadSemaphore: k.reading, BackupSemaphore: k.backingUp, ClustersWithFinalBackup: k.takeLastBackups, ReportStatus: k.noteFeed,
+		OnLossCheckDone: func(cluster string) { k.listAgain(k.key, cluster, 0) },
 		Warn: func(ctx context.Context, reason, text string) {
-			archive.tell(ctx, k.key, "", model.EventWarning, reason, text)
+			archive.recordEvent(ctx, k.key, "", model.EventWarning, reason, text)
 		},
-		Describe: func(err error, cluster string) string { return withoutCluster(MessageOf(err), cluster) },
+		DescribeError: func(err error, cluster string) string { return withoutCluster(ViewerMessage(err), cluster) },
 	})
 }
 
 func (k *keeper) feedSubject() *changefeed.Subject {
 	s, archive := k.subject.Load(), k.deps.Archive
-	if !s.EffectiveBackup().Changes || archive.Configured() != nil {
+	if !s.EffectiveBackup().Changes || archive.CheckConfigured() != nil {
 		return nil
 	}
 	return &changefeed.Subject{
@@ -60,14 +62,15 @@ func (k *keeper) feedSubject() *changefeed.Subject {
 func (k *keeper) noteFeed(status changefeed.Status) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.saved, k.behind = status.Saved, status.Behind
-	if !maps.Equal(status.Decided, k.decided) {
-		k.decided = status.Decided
+	k.saved, k.behind = status.SavedUntil, status.LagReasons
+	if !maps.Equal(status.LossCheckedVolumes, k.decided) {
+		k.decided = status.LossCheckedVolumes
 		wait.Wake(k.wasTouched)
 	}
 }
 
-// takeLastBackups returns the clusters that may have got a backup of the kind replaced or left.
+// takeLastBackups returns the clusters that, since the previous call, may have got the last backup of a volume: a
+// backup of the objects that a restore replaced, or a backup before the unit left.
 func (k *keeper) takeLastBackups() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -85,16 +88,16 @@ func (b feedBackups) job(step *changefeed.Step) *siteJob {
 	return &siteJob{b.deps.Archive, step, b.deps, b.subject}
 }
 
-func (b feedBackups) Ask(ctx context.Context, cluster string, read *objects.ChangeRead) error {
-	return b.deps.Changes(ctx, &b.subject.Deployment, b.subject.Units, cluster, read)
+func (b feedBackups) ReadChanges(ctx context.Context, cluster string, read *objects.ChangeRead) error {
+	return b.deps.ReadChanges(ctx, &b.subject.Deployment, b.subject.Units, cluster, read)
 }
 
-func (b feedBackups) Begin(ctx context.Context, step *changefeed.Step) error {
+func (b feedBackups) BeginEpoch(ctx context.Context, step *changefeed.Step) error {
 	return b.job(step).begin(ctx)
 }
 
-func (b feedBackups) Tidy(ctx context.Context, step *changefeed.Step) error {
-	return b.job(step).tidy(ctx)
+func (b feedBackups) FinalizeEpochs(ctx context.Context, step *changefeed.Step) error {
+	return b.job(step).finalizeEpochs(ctx)
 }
 
 func (b feedBackups) Expire(ctx context.Context) { b.deps.Archive.expireChanges(ctx, b.subject) }

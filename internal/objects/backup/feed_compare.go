@@ -13,23 +13,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The changes rest on how the platform numbers its writes, and no release of it promises that. So the leader checks
-// each day that one site's changes lead from one of its backups to the next.
+// Collecting changes relies on how the platform numbers its writes, and no platform release guarantees that numbering.
+// So each day the leader checks, for one site, that applying the collected changes to one backup yields the next
+// backup.
 
-// compareAfter is longer than a backup takes to reach its snapshot.
+// compareAfter is how far the collected changes must extend past a backup's creation time before that backup is
+// compared. It is longer than a backup needs to take its snapshot.
 const compareAfter = time.Hour
 
-// warnOfDifference compares the changes of the site with its backups.
+// warnOfDifference compares the site's collected changes with its backups, and records a warning event if they
+// disagree.
 func (j *siteJob) warnOfDifference(ctx context.Context) {
 	finding, err := j.compare(ctx)
 	if finding != "" {
-		j.tell(ctx, j.subject.Key, j.Cluster, model.EventWarning, model.ReasonChangesIncomplete, finding)
+		j.recordEvent(ctx, j.subject.Key, j.Cluster, model.EventWarning, model.ReasonChangesIncomplete, finding)
 	} else if err != nil && ctx.Err() == nil {
 		j.Logger.Warn("cannot compare the changes with a backup", "deployment", j.subject.Key, "cluster", j.Cluster, "err", err)
 	}
 }
 
-// compare takes the last two whole backups of the site's epoch. finding is empty if nothing is known to be wrong.
+// compare checks that the collected changes lead from the second-newest full backup of the site's current epoch to the
+// newest. finding describes the problem, and is empty if nothing is known to be wrong.
 func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	f := j.feedOf(j.subject.folder())
 	index, err := f.ReadIndex(ctx)
@@ -39,7 +43,8 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	}
 	var later Backup
 	base, err := j.newestOf(ctx, func(b Backup) bool {
-		// The time decides, because the numbers are what the comparison doubts.
+		// Use times to decide whether the changes cover a backup, because the sequence numbers are what this check is
+		// testing.
 		isCovered := b.CreatedAt.After(j.subject.firstKeptDay()) && record.CompleteUntil.Sub(b.CreatedAt) > compareAfter
 		if b.Merged || b.position.Epoch != record.Epoch || !isCovered {
 			return false
@@ -57,8 +62,8 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	if err := m.Gather(ctx); err != nil {
 		return "", err
 	}
-	if _, hole := m.Reach(); hole != nil {
-		return MessageOf(hole), nil
+	if _, hole := m.ReachedPosition(); hole != nil {
+		return ViewerMessage(hole), nil
 	}
 	if isEqual, err := m.leadsTo(ctx, j.Archive, later); err != nil || isEqual {
 		return "", err
@@ -67,8 +72,8 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.Cluster), base.ID, later.ID), nil
 }
 
-// leadsTo reports whether the merge has the objects of a later backup. It leaves out those that have changed since then,
-// because the states between two reads are unknown.
+// leadsTo reports whether the merge's base plus its changes equals the backup later. It ignores objects that changed
+// again after that backup, because their states between two reads of changes are unknown.
 func (m *merge) leadsTo(ctx context.Context, a *Archive, later Backup) (bool, error) {
 	var difference uint64
 	var line []byte
@@ -78,7 +83,7 @@ func (m *merge) leadsTo(ctx context.Context, a *Archive, later Backup) (bool, er
 		return binary.BigEndian.Uint64(sum[:])
 	}
 	isLater := func(c objects.Change) bool {
-		return c.UpTo > later.position.Shards[objects.ShardKey(c.Collection, c.Partition)]
+		return c.UpToSequence > later.position.Shards[objects.ShardKey(c.Collection, c.Partition)]
 	}
 	for _, c := range m.Changes {
 		if !c.Deleted && !isLater(c) {

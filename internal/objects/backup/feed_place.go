@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/destination"
 )
 
-// feedPlace implements changefeed.Place.
+// feedPlace implements changefeed.Storage for one folder at a backup destination.
 type feedPlace struct {
 	archive *Archive
 	to      Destination
@@ -24,7 +24,7 @@ func (p feedPlace) explain(err error) error {
 	return p.to.failure(err)
 }
 
-// listWith runs a listing, unless the destination is silent.
+// listWith runs list with a timeout, after it has checked that the destination responds.
 func listWith[T any](ctx context.Context, p feedPlace, list func(context.Context) ([]T, error)) ([]T, error) {
 	if err := p.to.probe(ctx); err != nil {
 		return nil, p.explain(err)
@@ -58,7 +58,7 @@ func (p feedPlace) Put(ctx context.Context, name string, text []byte) error {
 	return p.explain(p.archive.put(ctx, p.to, p.folder, name, int64(len(text)), bytes.NewReader(text)))
 }
 
-func (p feedPlace) PutPacked(ctx context.Context, name, header string, write func(io.Writer) error) error {
+func (p feedPlace) PutCompressed(ctx context.Context, name, header string, write func(io.Writer) error) error {
 	own, sum, err := p.archive.spoolPacked(header, write)
 	defer own.close()
 	if err != nil {
@@ -84,16 +84,17 @@ func (p feedPlace) Spool(write func(io.Writer) error, use func(*io.SectionReader
 	return use(io.NewSectionReader(text.file, 0, text.size))
 }
 
-// Scratch leaves half of the spare room to backups, which need it more.
-func (p feedPlace) Scratch() (_ *os.File, room int64, _ error) {
+// CreateTempFile implements changefeed.Storage. It allows the file only half of the spare disk space, because backups
+// need the rest more urgently.
+func (p feedPlace) CreateTempFile() (_ *os.File, room int64, _ error) {
 	dir, err := p.archive.TempDir()
 	if err != nil {
 		return nil, 0, err
 	}
-	spare, err := p.archive.Spare(dir)
+	spare, err := p.archive.SpareBytes(dir)
 	if err != nil {
 		return nil, 0, err
 	}
-	file, err := destination.NamelessFile(dir)
-	return file, (spare - roomMargin) / 2, err
+	file, err := destination.UnlinkedTempFile(dir)
+	return file, (spare - spaceMargin) / 2, err
 }

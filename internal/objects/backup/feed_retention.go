@@ -17,8 +17,8 @@ func (s *Subject) firstKeptDay() time.Time {
 	return time.Now().Add(-s.EffectiveBackup().ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
 }
 
-// basesOf returns the ids of the backups that restores to a time need: the first scheduled one of each day, and the first of
-// each epoch. found is sorted from old to new.
+// basesOf returns the ids of the backups that a point-in-time restore may need as its base: the first scheduled backup
+// of each day, and the first backup of each epoch. found is sorted from old to new.
 func basesOf(s *Subject, found []Backup) map[string]bool {
 	bases, day := map[string]bool{}, ""
 	for _, b := range found {
@@ -32,7 +32,8 @@ func basesOf(s *Subject, found []Backup) map[string]bool {
 	return bases
 }
 
-// expireChanges removes the expired days at each destination, because an earlier feed may be at another one.
+// expireChanges removes the expired days of a deployment's change feed. It does so at every destination, because the
+// feed may have been written to a different destination before.
 func (a *Archive) expireChanges(ctx context.Context, s *Subject) {
 	for _, d := range a.Destinations {
 		if err := a.removeBefore(ctx, a.feedAt(d, s.folder()), s, s.firstKeptDay()); err != nil && ctx.Err() == nil {
@@ -41,7 +42,8 @@ func (a *Archive) expireChanges(ctx context.Context, s *Subject) {
 	}
 }
 
-// removeBefore removes the days before a time, once backups have all their changes.
+// removeBefore removes the days of a feed before from. It first makes sure that backups contain all changes of those
+// days.
 func (a *Archive) removeBefore(ctx context.Context, f changefeed.Feed, s *Subject, from time.Time) error {
 	days, err := f.Days(ctx)
 	days = slices.DeleteFunc(days, func(day string) bool { return day >= from.Format(time.DateOnly) })
@@ -59,7 +61,8 @@ func (a *Archive) removeBefore(ctx context.Context, f changefeed.Feed, s *Subjec
 	return nil
 }
 
-// mergeSilentSites merges the changes of each site that has had no backup since a time, such as a dead one.
+// mergeSilentSites creates a merged backup (the last backup plus the collected changes) for each site that has had no
+// backup since the given time, such as a dead site.
 func (a *Archive) mergeSilentSites(ctx context.Context, s *Subject, since time.Time) error {
 	all, err := a.List(ctx, s.Key, "")
 	seen := map[string]bool{}
@@ -70,7 +73,7 @@ func (a *Archive) mergeSilentSites(ctx context.Context, s *Subject, since time.T
 		seen[b.folder] = true
 		if b.CreatedAt.Before(since.Add(clockSkew)) {
 			if _, failed := a.Merge(ctx, &s.Deployment, a.BaseOfMerge(ctx, b, all), time.Time{}); failed != nil && !errors.Is(failed, ErrNoFeed) {
-				err = model.Errorf(model.CodeOf(failed), "only they have the last writes%s: %s", ofCluster(b.Cluster), MessageOf(failed))
+				err = model.Errorf(model.CodeOf(failed), "only they have the last writes%s: %s", ofCluster(b.Cluster), ViewerMessage(failed))
 			}
 		}
 	}

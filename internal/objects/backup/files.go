@@ -47,7 +47,8 @@ import (
 // No release looks for the control plane's own backups in subfolders.
 const (
 	rootFolder = "objects"
-	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
+	// sharedFolder takes the place of the cluster name in a backup's path if all clusters share their objects. No
+	// cluster can have this name.
 	sharedFolder    = "@all"
 	pinSuffix       = ".pinned"
 	damagedSuffix   = ".damaged"
@@ -82,7 +83,7 @@ func IsID(text string) bool { return idPattern.MatchString(text) }
 // listTimeout limits the listing of a folder.
 const listTimeout = 2 * time.Minute
 
-// idNumbers is how many ids one millisecond has.
+// idNumbers is how many different backup ids exist for one millisecond.
 const idNumbers = 1 << 20
 
 // newID returns the id of a backup that begins at a time.
@@ -90,7 +91,8 @@ func newID(at time.Time) string {
 	return fmt.Sprintf("%s%05x", idPrefix(at), rand.N(idNumbers)) //nolint:gosec // no secret
 }
 
-// idSource gives out ids that sort in their order, also within one millisecond. A mend makes two backups in a row.
+// idSource generates backup ids that sort in the order of their generation, even within one millisecond. This matters
+// because the recovery of lost data creates two backups in quick succession.
 type idSource struct {
 	mu   sync.Mutex
 	last string
@@ -108,39 +110,45 @@ func (s *idSource) next(at time.Time) string {
 	return id
 }
 
-// idPrefix is the time in an id. The milliseconds keep ids in order.
+// idPrefix returns the time part of a backup id. It includes the milliseconds, so that ids sort by time.
 func idPrefix(at time.Time) string {
 	return fmt.Sprintf("%s-%03x", at.UTC().Format(idTime), at.Nanosecond()/1e6)
 }
 
-// Supersedes reports whether a restore has switched after a cluster's backup began, so that the backup has objects
-// which were discarded. id is "" if the cluster has no backup.
-func Supersedes(restore model.RestoreSwitch, id string) bool {
+// IsSupersededByRestore reports whether a restore switched the cluster to restored objects after the backup with this
+// id began. Such a backup contains objects that the restore discarded. id is "" if the cluster has no backup.
+func IsSupersededByRestore(restore model.RestoreSwitch, id string) bool {
 	return !restore.At.IsZero() && id < idPrefix(restore.At)
 }
 
-// Backup is a backup with the places of its files.
+// Backup describes a backup of objects, and where its files are.
 type Backup struct {
 	model.ObjectBackup
-	// Owner identifies its project, see OwnerOf.
+	// Owner identifies the project that the backup belongs to; see OwnerOf.
 	Owner string
-	// Outage is set by a merge to a time that lies within one.
+	// Outage is set by Merge if the requested time lies in a long period in which the site's changes were not
+	// collected.
 	Outage *changefeed.Outage
-	// life is lifeOf its deployment.
-	life string
-	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.
+	// incarnation distinguishes the backup's deployment from other deployments that have had the same key; see
+	// incarnationOf.
+	incarnation string
+	// marked is true if the backup has a .damaged marker file. ahead is true if the backup is dated in the future,
+	// because a clock was wrong.
 	marked, ahead bool
-	// leftWith is the revision that left the cluster. returnedTo is the Unix time at which the revision of its return
-	// was created.
+	// leftWith is the revision that the cluster ran when the unit left it. returnedTo is the creation time, in Unix
+	// seconds, of the revision with which the unit came back.
 	leftWith   uint64
 	returnedTo int64
-	// rejected is the content of the revision Before, if that was rejected.
+	// rejected identifies the content of the revision that this backup precedes (Before), if that revision was
+	// rejected.
 	rejected string
-	// marks has the names of the files that Archive.mark has written, and of the other files that no field shows.
+	// marks lists the names of the marker files next to the backup: those that Archive.mark has written, and all others
+	// that no field represents.
 	marks []string
-	// position is set while the backup is made, or once its file was read.
+	// position is the backup's position in the volume's write history. It is set only while the backup is being
+	// created, or after its .position file was read.
 	position objects.Position
-	// folder is below rootFolder, at each of the destinations.
+	// folder is the path of the backup's files relative to rootFolder. It is the same at each of the destinations.
 	folder       string
 	destinations []Destination
 }
@@ -152,10 +160,12 @@ func (b *Backup) Folder() string { return b.folder }
 // and is not closed. Unlike IsOpenLoss, it also holds for the marks of release 0.13.
 func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) && !b.has(closedSuffix) }
 
-// OnlyDecides reports whether the leader has made a backup only to compare a new volume with the former one.
-func (b *Backup) OnlyDecides() bool { return b.has(firstSuffix) && !b.has(positionSuffix) }
+// IsOnlyForLossCheck reports whether the leader created the backup only to compare a new volume with the previous
+// volume, to find out whether data was lost.
+func (b *Backup) IsOnlyForLossCheck() bool { return b.has(firstSuffix) && !b.has(positionSuffix) }
 
-// scanMark reads the numbers in the name of a mark, and reports whether the backup has such a mark.
+// scanMark reports whether the backup has a marker file whose suffix matches format, and parses the numbers in that
+// suffix into numbers.
 func (b *Backup) scanMark(format string, numbers ...any) bool {
 	return slices.ContainsFunc(b.marks, func(name string) bool { return scans(strings.TrimPrefix(name, b.ID), format, numbers...) })
 }
@@ -167,7 +177,8 @@ func scans(suffix, format string, numbers ...any) bool {
 
 func (b *Backup) has(suffix string) bool { return slices.Contains(b.marks, b.ID+suffix) }
 
-// kindName returns the name of the file that marks the kind of a backup, or "" if the receipt says it all.
+// kindName returns the name of the marker file that records why the backup was created, or "" for an ordinary scheduled
+// or requested backup.
 func (b *Backup) kindName() string {
 	switch {
 	case b.Replaced:
@@ -191,17 +202,18 @@ func (b *Backup) receiptName() string {
 	if b.Requested {
 		kind = kindRequested
 	}
-	return fmt.Sprintf("%s.%s-%d-%s.sha256", b.ID, kind, b.Objects, b.life)
+	return fmt.Sprintf("%s.%s-%d-%s.sha256", b.ID, kind, b.Objects, b.incarnation)
 }
 
 // Destination is a place for backups.
 type Destination struct {
 	destination.Destination
-	// Setting names it to users who may not see its address.
-	Setting string
-	// Directory is its path, if it is a directory.
+	// SettingName is the name of the setting that configures the destination, such as backup.s3. Messages use it for
+	// users who may not see the destination's address.
+	SettingName string
+	// Directory is the destination's path if it is a directory, and empty otherwise.
 	Directory string
-	// silence is set by KeepApart.
+	// silence holds the results of probing the destination. It is nil unless EnableProbes has set it.
 	silence *silence
 }
 
@@ -219,7 +231,8 @@ func (d Destination) walk(ctx context.Context, folder string) ([]destination.Fil
 	return d.in(folder).Walk(ctx)
 }
 
-// scanCluster returns the backups of a key that hold the objects of a cluster, or all if cluster is "".
+// scanCluster returns the backups of the deployment key that hold a cluster's objects, or all of its backups if cluster
+// is "".
 func (d Destination) scanCluster(ctx context.Context, key, cluster string) (all []Backup, _ error) {
 	if cluster == "" {
 		all, _, err := d.scan(ctx, key)
@@ -273,7 +286,7 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 		}
 		switch receipt := receiptPattern.FindStringSubmatch(suffix); {
 		case receipt != nil:
-			g.Requested, g.life, g.Damaged = receipt[1] == kindRequested, receipt[3], g.Damaged || f.Size == 0
+			g.Requested, g.incarnation, g.Damaged = receipt[1] == kindRequested, receipt[3], g.Damaged || f.Size == 0
 			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
 		case suffix == destination.ExportSuffix:
 			g.hasData, g.Size, g.Damaged = true, f.Size, g.Damaged || f.Size == 0
@@ -283,7 +296,7 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 		g.names = append(g.names, f.Name)
 	}
 	for _, g := range groups {
-		if g.hasData && g.life != "" {
+		if g.hasData && g.incarnation != "" {
 			g.readLoss()
 			found = append(found, g.Backup)
 		} else if !g.Pinned && time.Since(g.CreatedAt) > 24*time.Hour {
@@ -294,7 +307,8 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 	return found, leftovers, nil
 }
 
-// readMark notes what the name of a further file says about the backup, and reports whether it is a mark.
+// readMark records in b what the suffix of a marker file says about the backup. It returns false if the suffix is not a
+// known marker.
 func (b *Backup) readMark(suffix string) bool {
 	var revision uint64
 	var created int64
@@ -341,8 +355,8 @@ func oldestFirst(a, b Backup) int {
 	return 1
 }
 
-// failure describes an error for the users of a deployment. It names only the innermost cause, because the others
-// have paths and addresses. Err has them all.
+// failure turns an error of this destination into one that the users of a deployment may see. The message names only
+// the innermost cause, because the wrapping errors contain paths and addresses. The Err field keeps the full error.
 func (d Destination) failure(err error) error {
 	cause := err
 	for inner := err; inner != nil; {
@@ -351,5 +365,5 @@ func (d Destination) failure(err error) error {
 			inner = joined.Unwrap()[0]
 		}
 	}
-	return &model.Error{Code: model.CodeUnavailable, Message: fmt.Sprintf("%s: %.300s", d.Setting, strings.TrimSuffix(cause.Error(), ".")), Err: err}
+	return &model.Error{Code: model.CodeUnavailable, Message: fmt.Sprintf("%s: %.300s", d.SettingName, strings.TrimSuffix(cause.Error(), ".")), Err: err}
 }

@@ -14,45 +14,53 @@ import (
 )
 
 const (
-	// lookEvery is how often a keeper looks for what no change announces: a time that has come, or a site that
-	// has returned. Such a look reads only memory.
-	lookEvery = 15 * time.Second
-	// The pause after a failure doubles from lookEvery up to this share of the interval, because each attempt may
-	// carry all objects over a slow link.
+	// pollInterval is how often a keeper checks for conditions that no watch event announces: a backup has become due,
+	// or a site is back online. The check reads only memory.
+	pollInterval = 15 * time.Second
+	// attemptsPerInterval caps the backoff after a failed backup: the pause doubles from pollInterval up to the backup
+	// interval divided by this number. The backoff matters because each attempt may transfer all objects over a slow
+	// link.
 	attemptsPerInterval = 24
 )
 
-// keeper keeps the backups of one deployment on time. Only run uses its fields, unless they say otherwise.
+// keeper schedules and runs the backups of one deployment. Only the run goroutine uses its fields, unless a field's
+// comment says otherwise.
 type keeper struct {
 	*Scheduler
 	key   string
 	began time.Time
 	stop  context.CancelFunc
-	// changed announces a change of the deployment, and wasTouched one of touched.
+	// changed signals that the deployment has changed. wasTouched signals that the field touched, or the change
+	// collector's status, has changed.
 	changed, wasTouched chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
-	// working counts the attempts that have a turn or wait for one. steppedAside announces that one has given it up.
-	working      atomic.Int32
-	steppedAside chan struct{}
+	// working counts the backup attempts that hold or wait for a slot of the semaphore. slotYielded signals that a slow
+	// attempt has yielded its slot.
+	working     atomic.Int32
+	slotYielded chan struct{}
 
-	// subject is replaced, never changed, and attempts read it too.
+	// subject is the deployment as it was last read. Attempt goroutines read it too, so the value is replaced and never
+	// modified.
 	subject atomic.Pointer[Subject]
-	// series has an element for each of the subject's Clusters.
+	// series holds the backup state of each cluster that needs scheduled backups.
 	series []*series
-	// listed: a listing has ended. unlisted is why the last one failed, or nil.
+	// listed is true once the first listing of the destinations has ended. unlisted is the error of the last listing,
+	// or nil.
 	listed   bool
 	unlisted error
 	marking  marking
-	// listAt is the time of the next listing of all clusters.
+	// listAt is when the backups of all clusters are listed next.
 	listAt time.Time
 	// touched has the clusters whose files have changed outside the schedule, and touchedAt is when to list them.
 	// Scheduler.mu guards both.
 	touched   map[string]bool
 	touchedAt time.Time
-	// quietUntil holds back a report that differs only in its figures.
+	// quietUntil is the time until which a new status report is suppressed if only its numbers differ from the previous
+	// report.
 	quietUntil time.Time
-	// expected has the indexes of the destinations that should have backups, until this leader has listed them.
+	// expected is true for the index of each destination that, according to the deployment's status, should have
+	// backups. An entry is removed once this leader has listed that destination.
 	expected map[int]bool
 	// warnedAt is the time of the last event about a backup that is gone.
 	warnedAt time.Time
@@ -60,29 +68,31 @@ type keeper struct {
 	report   report
 	failures map[string]string
 	losses   map[string]siteLosses
-	// The collector shares these under Scheduler.mu. behind, saved and decided are from changefeed.Status.
+	// The change collector's goroutine shares these fields, under Scheduler.mu. mayHaveLast is the set that
+	// takeLastBackups returns. behind, saved and decided are copied from changefeed.Status.
 	mayHaveLast map[string]bool
 	behind      map[string]string
 	saved       map[string]time.Time
-	// decided is nil before the first look.
+	// decided is nil until the change collector has reported its status for the first time.
 	decided map[string]string
 }
 
-// result is the outcome of an attempt.
+// result is the outcome of one attempt to back up a cluster.
 type result struct {
 	series *series
-	// shelves has those that the attempt has listed, by the index of their destination.
-	shelves map[int]shelf
-	err     error
-	// triedFor is series.toDecide at its start.
+	// summaries has a summary of each destination that the attempt has listed, by the destination's index.
+	summaries map[int]listingSummary
+	err       error
+	// triedFor is the value that series.toDecide had when the attempt started.
 	triedFor int64
 }
 
-// run never waits for a destination or a cluster, so that a hung one is reported as overdue.
+// run is the keeper's main loop. It never blocks on a destination or a cluster, so that it can still report the backups
+// as overdue if one of those hangs.
 func (k *keeper) run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	listings, lists := make(chan listing, 1), false
 	startCollector := sync.OnceFunc(func() { work.Go(func() { k.collect(ctx) }) })
@@ -95,10 +105,10 @@ func (k *keeper) run(ctx context.Context) {
 				var next listing
 				next, lists = k.nextListing()
 				if lists {
-					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx, next) }) })
+					work.Go(func() { runWithPermit(ctx, k.listing, func(*objects.Permit) { listings <- k.list(ctx, next) }) })
 				}
 				if s := k.subject.Load(); lists && next.only == nil && !s.EffectiveBackup().Changes { // otherwise the collector prunes
-					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { k.deps.Archive.expireChanges(ctx, s) }) })
+					work.Go(func() { runWithPermit(ctx, k.listing, func(*objects.Permit) { k.deps.Archive.expireChanges(ctx, s) }) })
 				}
 			}
 			if k.subject.Load().EffectiveBackup().Changes {
@@ -113,9 +123,10 @@ func (k *keeper) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-			// No change of the deployment announces the id of a new volume, or that a unit is gone.
+			// No watch event of the deployment announces the id of a new volume, or that a unit is gone. So read the
+			// state again while either is expected.
 			stale = stale || slices.ContainsFunc(k.subject.Load().Units, func(u model.UnitStatus) bool { return u.StartedEmpty || u.Phase == model.UnitDeleting })
-		case <-k.steppedAside:
+		case <-k.slotYielded:
 		case <-k.changed:
 			stale = true
 		case <-k.wasTouched:
@@ -131,7 +142,7 @@ func (k *keeper) run(ctx context.Context) {
 	}
 }
 
-// read reads the deployment, and reports whether it still wants backups.
+// read reloads the deployment from the store, and reports whether the deployment still wants backups.
 func (k *keeper) read(ctx context.Context) bool {
 	s, err := k.deps.Archive.subject(ctx, k.key)
 	if err != nil {
@@ -159,17 +170,17 @@ func (k *keeper) read(ctx context.Context) bool {
 	k.series = nil
 	for _, cluster := range s.scheduledClusters() {
 		if known[cluster] == nil {
-			known[cluster] = &series{cluster: cluster, firstDeadline: deadline, shelves: make([]shelf, len(k.deps.Archive.Destinations))}
+			known[cluster] = &series{cluster: cluster, firstDeadline: deadline, summaries: make([]listingSummary, len(k.deps.Archive.Destinations))}
 		}
-		// The interval may have become shorter.
+		// Bring the deadline forward if the backup interval has been shortened.
 		known[cluster].firstDeadline = earlier(known[cluster].firstDeadline, time.Now().Add(s.grace()))
 		k.series = append(k.series, known[cluster])
 	}
 	return true
 }
 
-// start begins the attempts that are due, first for the series that has waited longest for one. A deployment never
-// has all turns, so that a fleet does not hold up other deployments.
+// start begins the backup attempts that are due, first for the cluster that has waited longest. One deployment never
+// takes all slots of the semaphore, so that a large fleet does not delay other deployments.
 func (k *keeper) start(ctx context.Context, attempts *sync.WaitGroup) {
 	s := k.subject.Load()
 	due := slices.DeleteFunc(slices.Clone(k.series), func(one *series) bool {
@@ -182,17 +193,17 @@ func (k *keeper) start(ctx context.Context, attempts *sync.WaitGroup) {
 		k.working.Add(1)
 		r := result{series: one, triedFor: one.toDecide}
 		decides := one.needsDecision()
-		attempts.Go(func() { inTurn(ctx, k.backingUp, func(turn *objects.Turn) { k.work(ctx, r, decides, turn) }) })
+		attempts.Go(func() { runWithPermit(ctx, k.backingUp, func(turn *objects.Permit) { k.work(ctx, r, decides, turn) }) })
 	}
 }
 
-// work makes an attempt, and passes its result to run.
-func (k *keeper) work(ctx context.Context, r result, decides bool, turn *objects.Turn) {
+// work runs one backup attempt, and sends its result to the run goroutine.
+func (k *keeper) work(ctx context.Context, r result, decides bool, turn *objects.Permit) {
 	leave := sync.OnceFunc(func() { k.working.Add(-1) })
-	r.shelves, r.err = k.attempt(ctx, r.series.cluster, decides, func() {
-		if turn.StepAside() {
+	r.summaries, r.err = k.attempt(ctx, r.series.cluster, decides, func() {
+		if turn.YieldSlot() {
 			leave()
-			wait.Wake(k.steppedAside)
+			wait.Wake(k.slotYielded)
 		}
 	})
 	if leave(); ctx.Err() != nil {
@@ -204,13 +215,14 @@ func (k *keeper) work(ctx context.Context, r result, decides bool, turn *objects
 	}
 }
 
-func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.Offline(one.cluster) }
+func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.IsOffline(one.cluster) }
 
-// attempt backs a cluster up to the destinations that answer and are due. If it wrote to all, the retries for a
-// failing destination would push the older backups out of the others. With decides, all are due.
-func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow func()) (shelves map[int]shelf, failed error) {
+// attempt backs up a cluster to the destinations that respond and are due for a backup. If it wrote to all
+// destinations, the retries for a failing destination would push the older backups out of the others. decides means
+// that the backup is needed to check a new volume for lost data; then every destination is due.
+func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow func()) (shelves map[int]listingSummary, failed error) {
 	s, archive := k.subject.Load(), k.deps.Archive
-	shelves = map[int]shelf{}
+	shelves = map[int]listingSummary{}
 	list := func(i int) bool {
 		began, d := time.Now(), archive.Destinations[i]
 		found, _, err := d.scan(ctx, s.folderOf(cluster))
@@ -218,7 +230,7 @@ func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow
 			failed = d.failure(err)
 			return false
 		}
-		shelves[i] = shelfOf(s, began, found)
+		shelves[i] = summarizeListing(s, began, found)
 		return true
 	}
 	var due []Destination
@@ -244,23 +256,23 @@ func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow
 	}
 	if len(b.destinations) > 0 {
 		k.succeeded.Inc()
-		k.deps.Made(s.Key, b.ObjectBackup)
+		k.deps.OnBackupStored(s.Key, b.ObjectBackup)
 	}
 	return shelves, cmp.Or(err, failed)
 }
 
 func (k *keeper) finish(ctx context.Context, r result) {
-	one, pause := r.series, lookEvery
+	one, pause := r.series, pollInterval
 	one.running = false
-	for i, listed := range r.shelves {
-		k.shelve(ctx, one, i, listed)
+	for i, listed := range r.summaries {
+		k.updateSummary(ctx, one, i, listed)
 	}
 	switch {
 	case r.err == nil:
 		one.failures, one.failure = 0, nil
 		one.triedFor = r.triedFor
 	case model.CodeOf(r.err) != model.CodeThrottled:
-		pause = min(lookEvery<<min(one.failures, 20), k.subject.Load().interval()/attemptsPerInterval)
+		pause = min(pollInterval<<min(one.failures, 20), k.subject.Load().interval()/attemptsPerInterval)
 		one.failures, one.failure = one.failures+1, r.err
 		k.failed.Inc()
 		k.deps.Archive.Logger.Warn("backup of objects failed, will retry", "deployment", k.key, "cluster", one.cluster, "after", pause, "err", r.err)

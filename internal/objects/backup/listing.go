@@ -10,22 +10,25 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// A keeper lists all folders of its deployment only at its start, once an hour, and after a rejection. Work for one
-// cluster lists only that cluster's folder, so that its cost does not grow with the fleet.
+// A keeper (the goroutine that schedules one deployment's backups) lists all folders of its deployment only when it
+// starts, once an hour, and after a revision is rejected. Work for one cluster lists only that cluster's folder, so
+// that its cost does not grow with the fleet.
 
 const (
-	// listEvery is how soon a keeper notices that a person has removed files.
+	// listEvery is the time between two listings of all backups of a deployment. It bounds how long it takes to notice
+	// that someone has removed files.
 	listEvery = time.Hour
 	// relistAfter is the pause after a listing has failed.
 	relistAfter = time.Minute
 )
 
-// listing is what the destinations hold for a deployment.
+// listing is one listing of a deployment's backups at the destinations, with its results.
 type listing struct {
 	began time.Time
 	// only has the clusters that were listed, or is nil for all.
 	only []string
-	// found has the backups by the index of each destination that has answered, and by folder.
+	// found holds the listed backups, first by the index of the destination and then by folder. A destination that
+	// failed has no entry.
 	found   map[int]map[string][]Backup
 	marking marking
 	err     error
@@ -66,7 +69,8 @@ func (k *keeper) nextListing() (_ listing, exists bool) {
 	return l, true
 }
 
-// list fills a listing in, and marks the backups that it finds.
+// list carries out the listing l, and returns it with the results. It also writes the marker files that the listed
+// backups still lack (see Archive.mark).
 func (k *keeper) list(ctx context.Context, l listing) listing {
 	s, archive := k.subject.Load(), k.deps.Archive
 	l.began, l.found = time.Now(), map[int]map[string][]Backup{}
@@ -129,7 +133,7 @@ func (k *keeper) learn(ctx context.Context, l listing) {
 		}
 		for _, one := range k.series {
 			if l.covers(one.cluster) {
-				k.shelve(ctx, one, i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
+				k.updateSummary(ctx, one, i, summarizeListing(s, l.began, byFolder[s.folderOf(one.cluster)]))
 			}
 		}
 	}

@@ -135,7 +135,7 @@ func (l *lives) outage() {
 // drain lets the shop sell once more after its last backup.
 func (l *lives) drain() {
 	site := l.drawShop()
-	l.must(l.scheduler.BackUpBefore(l.Context(), "till", site, 0))
+	l.must(l.scheduler.BackUpBeforeChange(l.Context(), "till", site, 0))
 	l.set(func() { l.offline = site })
 	l.sell(1)
 	l.closeShop(site)
@@ -189,7 +189,7 @@ var stamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 // misdate lets a leader write for some minutes, and then changes its files to what a wrong clock would have written. A
 // test has only one clock.
 func (l *lives) misdate(by time.Duration) {
-	l.must(l.scheduler.BackUpBefore(l.Context(), "till", l.drawShop(), 1))
+	l.must(l.scheduler.BackUpBeforeChange(l.Context(), "till", l.drawShop(), 1))
 	l.pass(time.Second)
 	began, dir := time.Now().UTC(), l.tenures[len(l.tenures)-1].dir
 	shift := func(text []byte) []byte {
@@ -241,7 +241,7 @@ func (l *lives) query(feed tenure, from, to time.Time) (sites []string) {
 	l.must(json.Unmarshal(text, &index))
 	for site, r := range index.Sites {
 		existed := r.Since.Before(to) && (r.LeftAt.IsZero() || !r.LeftAt.Before(from))
-		hasGap := slices.ContainsFunc(r.Ended, func(e changefeed.EndedEpoch) bool { return e.GapUntil.After(from) && e.CompleteUntil.Before(to) })
+		hasGap := slices.ContainsFunc(r.EndedEpochs, func(e changefeed.EndedEpoch) bool { return e.GapUntil.After(from) && e.CompleteUntil.Before(to) })
 		if existed && (r.CompleteUntil.Before(to) || hasGap) {
 			sites = append(sites, site)
 		}
@@ -300,7 +300,7 @@ func (l *lives) judgeRestore(base Backup, until time.Time, lines []feedLine) {
 	at, err := l.positionOf(l.Context(), b)
 	l.must(err)
 	var got, want bytes.Buffer
-	export, err := l.Check(l.Context(), b)
+	export, err := l.VerifyAndOpen(l.Context(), b)
 	l.must(err)
 	d, next := l.disks[b.Cluster], at.Shards[tillShard]
 	_, err = d.export(&want, next)

@@ -14,43 +14,51 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file decides once whether the end of a volume's history is a loss, and closes losses. All else only lists them.
+// This file detects and closes data losses. When a volume's write history ends (the volume is replaced or rolled back),
+// this file decides once whether data was lost. If so, the last backup of the old history is pinned and marked as a
+// "loss". All other code only lists these losses.
 //
-// Each backup is followed by one that has all its own entries, or is a loss, or a person has asked for its end. A loss
-// closes only if a later backup has its entries, so the same rule protects those again. ../DESIGN.md has the reasons.
+// The invariant is that, for each backup, one of three things holds: the next backup has all its own (not published)
+// entries, the backup is marked as a loss, or a user asked to discard its data. A loss closes automatically only when a
+// later backup has its entries, so the same invariant protects those entries again. ../DESIGN.md has the reasons.
 
-// ending is the end of a history, with what followed it.
+// ending describes the end of a volume's write history, and what followed it.
 type ending struct {
-	// last has the last known objects, and reaches until a time. next is the first backup of the following history.
+	// last is the backup with the last known objects of the old history; it is complete up to the time until. next is
+	// the first backup of the new history.
 	last, next Backup
 	until      time.Time
-	// began is an id from before the end: that of the epoch, or that of last.
+	// began is a time-ordered id from before the history ended: the id of the epoch, or the id of last.
 	began string
-	// all has the cluster's backups, of all projects. restore is its last switch.
+	// all lists the cluster's backups, of all projects. restore describes the last restore that switched the cluster to
+	// restored objects.
 	all     []Backup
 	restore model.RestoreSwitch
 }
 
-// isWanted reports whether a person has asked for the end, so that it leaves no loss.
+// isWanted reports whether a user ended the history on purpose, for example by a restore or by deleting the deployment.
+// Such an end is not a data loss.
 func (e *ending) isWanted() bool {
 	lastVolume, nextVolume := e.last.volume(), e.next.volume()
-	// The restored volume may have died before its first backup.
+	// A restore explains the end only if the next backup comes from the restored volume. That volume may itself have
+	// died before its first backup.
 	servesRestored := e.restore.VolumeID == "" || nextVolume.id == hashOfVolume(e.restore.VolumeID)
 	switch {
-	case Supersedes(e.restore, e.began) && !e.restore.OfLoss && servesRestored:
+	case IsSupersededByRestore(e.restore, e.began) && !e.restore.OfLoss && servesRestored:
 		return true
 	case e.next.ID == "":
 		return false
-	case e.last.life != e.next.life:
+	case e.last.incarnation != e.next.incarnation:
 		return true // the deployment was deleted
 	case lastVolume.place != nextVolume.place && lastVolume.place != "" && nextVolume.place != "":
 		return true // --lose-objects
 	}
-	// Another project has had the volume meanwhile, and has its own losses.
+	// If another project has used the volume in between, that project records any loss in its own backups.
 	return slices.ContainsFunc(e.all, func(b Backup) bool { return b.Owner != e.last.Owner && b.ID > e.last.ID && b.ID < e.next.ID })
 }
 
-// decide records a loss if an ending has left one. later has the objects of its next backup.
+// decide marks e.last as a data loss if it has entries that the new history lacks, unless a user ended the old history
+// on purpose. later yields the objects of the new history's backup.
 func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objectSource) error {
 	if e.last.Loss != nil || e.isWanted() {
 		return nil
@@ -60,7 +68,8 @@ func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objec
 		if len(lacking) == 0 || err != nil || b.ID <= e.last.ID || b.folder != e.last.folder || b.Damaged {
 			continue
 		}
-		// A later state of the same volume was judged by itself, and two losses should not have the same entry.
+		// Ignore entries that a newer backup accounts for. A later backup of the same volume had its own check for lost
+		// data, and two losses should not contain the same entry.
 		if b.Replaced && b.volume() == e.last.volume() {
 			err = a.objectsOf(ctx, b)(lacking.dropKeys)
 		} else if b.IsOpenLoss() {
@@ -78,7 +87,8 @@ func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objec
 	return a.openLoss(ctx, s.Key, e, "")
 }
 
-// openLoss marks the last backup of an ending, and warns of it. remark is a further sentence, or "".
+// openLoss marks and pins e.last as a data loss, and records a warning event. remark is extra text for the event's
+// message, or "".
 func (a *Archive) openLoss(ctx context.Context, key string, e *ending, remark string) error {
 	b := e.last
 	if err := a.keep(ctx, b, gapMark(e.until, cmp.Or(e.next.CreatedAt, e.until)), lostSuffix, pinSuffix); err != nil {
@@ -90,14 +100,14 @@ func (a *Archive) openLoss(ctx context.Context, key string, e *ending, remark st
 	}
 	text := fmt.Sprintf("%s. Backup %s has its objects until %s, and is pinned%s; to bring them back, run %s",
 		cause, b.ID, e.until.UTC().Format(time.RFC3339), remark, model.MendCommand(key, b.Cluster))
-	a.tell(ctx, key, b.Cluster, model.EventWarning, model.ReasonVolumeHistoryEnded, text)
+	a.recordEvent(ctx, key, b.Cluster, model.EventWarning, model.ReasonVolumeHistoryEnded, text)
 	return nil
 }
 
 func gapMark(from, to time.Time) string { return fmt.Sprintf(gapSuffix, from.Unix(), to.Unix()) }
 
-// decideFormer judges the backup before a new one, if the two are from different volumes. It leaves an epoch of changes
-// to the collector, which knows more of it.
+// decideFormer checks for data loss if the new backup next and its predecessor come from different volumes. If changes
+// were collected from the old volume, it leaves the check to the change collector, which knows the later writes too.
 func (a *Archive) decideFormer(ctx context.Context, s *Subject, next Backup, all []Backup, later objectSource) error {
 	if s.EffectiveBackup() == nil || next.volume().id == "" {
 		return nil
@@ -116,7 +126,8 @@ func (a *Archive) decideFormer(ctx context.Context, s *Subject, next Backup, all
 	return err
 }
 
-// decideReplaced judges the objects that a restore has set aside against the backup with an id, if that exists.
+// decideReplaced checks for data loss after a restore. It compares replaced, the backup of the objects that the restore
+// set aside, with the backup whose id is heir. It does nothing if no such backup exists.
 func (a *Archive) decideReplaced(ctx context.Context, s *Subject, replaced Backup, heir string) error {
 	if heir == "" {
 		return nil
@@ -129,7 +140,8 @@ func (a *Archive) decideReplaced(ctx context.Context, s *Subject, replaced Backu
 	return a.decide(ctx, s, &ending{last: replaced, until: replaced.CreatedAt}, a.objectsOf(ctx, all[at]))
 }
 
-// formerVolume returns the last backup before next, if that is from another volume. all is in the order of List.
+// formerVolume returns the last backup before next, and reports whether that backup comes from a different volume. all
+// is in the order of List.
 func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backup, hasEnded bool) {
 	earlier := slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return b.folder != next.folder || b.isAside() || b.ID > next.ID })
 	if at := slices.IndexFunc(earlier, func(b Backup) bool { return b.volume().id != "" }); at >= 0 {
@@ -146,7 +158,8 @@ func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backu
 	return last, false
 }
 
-// isCollected reports whether the collector knows the epoch of a backup. It then judges that when the epoch has ended.
+// isCollected reports whether the change collector tracks the epoch of backup b. If so, the collector checks for data
+// loss when that epoch has ended.
 func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, error) {
 	if !s.EffectiveBackup().Changes {
 		return false, nil
@@ -154,15 +167,17 @@ func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, 
 	position, _ := a.positionOf(ctx, b) // the collector could not read it either
 	index, _ := a.feedOf(s.folder()).ReadIndex(ctx)
 	record := index.Sites[b.Cluster]
-	isOpen := slices.ContainsFunc(record.Ended, func(e changefeed.EndedEpoch) bool { return e.Epoch == position.Epoch && e.Unsaved })
+	isOpen := slices.ContainsFunc(record.EndedEpochs, func(e changefeed.EndedEpoch) bool { return e.Epoch == position.Epoch && e.NeedsLossCheck })
 	return position.Epoch != "" && (isOpen || record.Epoch == position.Epoch), context.Cause(ctx)
 }
 
-// closeMended closes each open loss whose entries a new backup has. A failure leaves the loss open.
-func (a *Archive) closeMended(ctx context.Context, s *Subject, b Backup, its objectSource) {
+// closeRecoveredLosses closes each open data loss whose entries are all in the new backup b. its yields the objects of
+// b. After a failure, the loss stays open.
+func (a *Archive) closeRecoveredLosses(ctx context.Context, s *Subject, b Backup, its objectSource) {
 	all, _ := a.List(ctx, s.Key, b.Cluster)
 	all = slices.DeleteFunc(all, func(other Backup) bool { return other.folder != b.folder })
-	// If its history has ended while it was being stored, nothing will judge it.
+	// If b's volume was replaced while b was being stored, nothing will check b itself for lost data. So b must not
+	// close any loss.
 	if slices.ContainsFunc(all, func(next Backup) bool { return next.ID > b.ID && !next.isAside() && next.volume() != b.volume() }) {
 		return
 	}
@@ -170,7 +185,7 @@ func (a *Archive) closeMended(ctx context.Context, s *Subject, b Backup, its obj
 		if !loss.IsOpenLoss() || loss.ID > b.ID {
 			continue
 		}
-		isMended, err := a.isMendedBy(ctx, s, loss, b, its)
+		isMended, err := a.isRecoveredIn(ctx, s, loss, b, its)
 		if isMended {
 			err = a.closeLoss(ctx, s.Key, loss, "the site has its objects again, and so has backup "+b.ID)
 		}
@@ -180,8 +195,9 @@ func (a *Archive) closeMended(ctx context.Context, s *Subject, b Backup, its obj
 	}
 }
 
-// isMendedBy reports whether a backup has the own entries of a loss, or is from the volume to which that was restored.
-func (a *Archive) isMendedBy(ctx context.Context, s *Subject, loss, b Backup, its objectSource) (bool, error) {
+// isRecoveredIn reports whether backup b shows that a data loss is recovered: b has all entries of loss that do not
+// come from a publication, or b comes from the volume to which loss was restored.
+func (a *Archive) isRecoveredIn(ctx context.Context, s *Subject, loss, b Backup, its objectSource) (bool, error) {
 	record, err := a.lastRestore(ctx, s.Key, b.Cluster)
 	if err != nil {
 		return false, err
@@ -193,8 +209,9 @@ func (a *Archive) isMendedBy(ctx context.Context, s *Subject, loss, b Backup, it
 	return len(lacking) == 0 && err == nil, err
 }
 
-// Dismiss closes a loss, although its site lacks some of its entries. The backup stays pinned.
-func (a *Archive) Dismiss(ctx context.Context, key string, loss Backup) error {
+// DismissLoss closes a data loss at a user's request, although the site still lacks some of the lost entries. The
+// backup stays pinned.
+func (a *Archive) DismissLoss(ctx context.Context, key string, loss Backup) error {
 	return a.closeLoss(ctx, key, loss, "a user has dismissed it")
 }
 
@@ -202,7 +219,7 @@ func (a *Archive) closeLoss(ctx context.Context, key string, loss Backup, why st
 	if err := a.keep(ctx, loss, closedSuffix); err != nil {
 		return err
 	}
-	a.tell(ctx, key, loss.Cluster, model.EventNormal, model.ReasonLossClosed, "the loss in backup "+loss.ID+" is closed: "+why)
+	a.recordEvent(ctx, key, loss.Cluster, model.EventNormal, model.ReasonLossClosed, "the loss in backup "+loss.ID+" is closed: "+why)
 	return nil
 }
 
@@ -218,7 +235,7 @@ func (a *Archive) adoptLosses(ctx context.Context, key string, found []Backup) e
 		if err != nil {
 			return err
 		}
-		if Supersedes(restore.LastSwitch(), b.ID) {
+		if IsSupersededByRestore(restore.LastSwitch(), b.ID) {
 			continue
 		}
 		gap := gapMark(b.CreatedAt, time.Now())
@@ -234,7 +251,7 @@ func (a *Archive) adoptLosses(ctx context.Context, key string, found []Backup) e
 	return nil
 }
 
-// readLoss sets Loss from the marks.
+// readLoss sets b.Loss from the backup's marker files.
 func (b *Backup) readLoss() {
 	var from, to int64
 	b.Loss = nil
@@ -243,8 +260,9 @@ func (b *Backup) readLoss() {
 	}
 }
 
-// volumeMark tells the volumes of backups apart. id is from the guard's id of the volume, and place from the names of the
-// claim and of its folder. Both are empty if the backup has no such mark.
+// volumeMark identifies the volume that a backup was taken from. id is a hash of the volume id that the guard reports,
+// and place is a hash of the names of the claim and its folder. Both are empty if the backup has no .volume marker
+// file.
 type volumeMark struct{ id, place string }
 
 func (v volumeMark) suffix() string { return volumeSuffix + v.id + "-" + v.place }
@@ -258,7 +276,8 @@ func (b *Backup) volume() (v volumeMark) {
 	return v
 }
 
-// volumeMarkOf takes a guard's id, and the unit's volume, which may be nil.
+// volumeMarkOf builds a volumeMark from the volume id that the guard reports and from the unit's volume, which may be
+// nil.
 func volumeMarkOf(id string, v *model.UnitVolume) volumeMark {
 	if v == nil {
 		return volumeMark{id: hashOfVolume(id)}
@@ -266,7 +285,7 @@ func volumeMarkOf(id string, v *model.UnitVolume) volumeMark {
 	return volumeMark{hashOfVolume(id), hashOfVolume(v.Claim + " " + v.Path)}
 }
 
-// hashOfVolume makes a part of a file's name from a text that a site has sent.
+// hashOfVolume returns a short hash of text, so that untrusted text from a site can be part of a file name.
 func hashOfVolume(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 func (a *Archive) lastRestore(ctx context.Context, key, cluster string) (restore storage.ObjectRestore, _ error) {

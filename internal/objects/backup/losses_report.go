@@ -7,14 +7,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// siteLosses is what the records of a site's units should say about its losses.
+// siteLosses is what the unit records of a site should say about the site's data losses.
 type siteLosses struct {
 	open int
-	// decided is the EmptiedAt whose loss, if it has left one, is counted. It is 0 if there is none.
+	// decided is the UnitStatus.EmptiedAt of an empty volume that has been checked for data loss, with any loss
+	// included in open. It is 0 if there is no such volume.
 	decided int64
 }
 
-// AddLosses implements dispatch.Deps.AddLosses. It leaves a record as it is until this leader has listed its backups.
+// AddLosses writes the number of open data losses into a deployment's unit records, and clears EmptiedAt once an empty
+// volume has been checked for lost data. It leaves a record unchanged until this leader has listed that cluster's
+// backups. It implements dispatch.Deps.AddLosses.
 func (s *Scheduler) AddLosses(key string, units []model.UnitStatus) {
 	var losses map[string]siteLosses
 	s.mu.Lock()
@@ -36,8 +39,9 @@ func (l siteLosses) addTo(u *model.UnitStatus) {
 	}
 }
 
-// publishLosses passes the losses of each site on, and notes which sites need a backup for a decision. isListing means
-// that the shelves are about to change.
+// publishLosses makes each site's number of data losses available to the dispatcher, and notes which sites need a
+// backup to check an empty volume for lost data. isListing means that a listing is running, so the known backups may be
+// out of date.
 func (k *keeper) publishLosses(isListing bool) {
 	s := k.subject.Load()
 	emptied := map[string]*model.UnitStatus{}
@@ -71,27 +75,30 @@ func (k *keeper) publishLosses(isListing bool) {
 	k.losses = losses
 	k.mu.Unlock()
 	if isNews {
-		k.deps.Changed(k.key)
+		k.deps.OnReportChanged(k.key)
 	}
 }
 
-// isDecided reports whether the volume before a unit's present one was judged. If that needs a backup, it asks for one.
-// The caller holds Scheduler.mu.
+// isDecided reports whether the unit's previous volume has been checked for lost data. If that check needs a new
+// backup, isDecided requests one. The caller holds Scheduler.mu.
 func (k *keeper) isDecided(s *Subject, one *series, unit *model.UnitStatus) bool {
 	if volume, isCollected := k.decided[one.cluster]; s.EffectiveBackup().Changes && (isCollected || k.decided == nil) {
 		return volume == unit.VolumeID
 	}
-	if slices.ContainsFunc(one.shelves, func(f shelf) bool { return f.volume == hashOfVolume(unit.VolumeID) && f.newest.ID == one.newest().ID }) {
+	if slices.ContainsFunc(one.summaries, func(f listingSummary) bool {
+		return f.volume == hashOfVolume(unit.VolumeID) && f.newest.ID == one.newest().ID
+	}) {
 		return true
 	}
 	one.toDecide = unit.EmptiedAt
 	return false
 }
 
-// openLosses counts the losses that no destination has as closed. isListed means that some destination has answered.
+// openLosses counts the cluster's data losses that no destination records as closed. isListed is true if at least one
+// destination has been listed.
 func (one *series) openLosses() (open int, isListed bool) {
 	var isOpen map[string]bool
-	for _, f := range one.shelves {
+	for _, f := range one.summaries {
 		isListed = isListed || !f.listed.IsZero()
 		for id, here := range f.isOpen {
 			if isOpen == nil {

@@ -19,33 +19,36 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Export writes a whole export to an output, and returns the number of its objects.
-type Export func(ctx context.Context, to objects.Output) (int, error)
+// ExportFunc writes a complete export to an output, and returns the number of objects.
+type ExportFunc func(ctx context.Context, to objects.Output) (int, error)
 
-// packingLevel is quick, because the leader packs all objects of all sites each day.
+// packingLevel is the gzip level of backups. It favors speed, because the leader compresses all objects of all sites
+// each day.
 const packingLevel = 2
 
 // storeTimeout limits a call to the store, or a removal after a failure.
 const storeTimeout = 10 * time.Second
 
-// Request backs up one of the subject's Clusters now, to all destinations. The warning tells of pinned backups,
-// and of objects that were left out.
-func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, export Export) (_ model.ObjectBackup, warning string, _ error) {
+// BackUpOnRequest backs up one of s.Clusters now, to all destinations. warning reports older backups that were pinned
+// as a result, and objects that could not be read.
+func (a *Archive) BackUpOnRequest(ctx context.Context, s *Subject, cluster string, export ExportFunc) (_ model.ObjectBackup, warning string, _ error) {
 	b, warning, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: cluster, Requested: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {
-		// The leader learns of the backup by this event.
-		a.tell(ctx, s.Key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
+		// This event also tells the leader that the new backup exists.
+		a.recordEvent(ctx, s.Key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
 		if err != nil {
-			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].Setting, MessageOf(err))
+			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].SettingName, ViewerMessage(err))
 		}
 	}
 	return b.ObjectBackup, warning, err
 }
 
-// SaveReplaced backs up the objects that a restore has replaced, for the project that had them. One destination is enough.
-// The backup is a loss if it has own entries that the backup with the id heir lacks. With "", a person has given them up.
-func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, heir string, export Export) (model.ObjectBackup, error) {
-	if err := a.Configured(); err != nil {
+// SaveReplaced backs up the objects that a restore has replaced, for the project that owned them. It succeeds if at
+// least one destination stores the backup. The new backup is marked as a data loss if it has entries, other than
+// published ones, that the backup with the id heir lacks. An empty heir means that a user has chosen to discard the
+// replaced objects.
+func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, heir string, export ExportFunc) (model.ObjectBackup, error) {
+	if err := a.CheckConfigured(); err != nil {
 		return model.ObjectBackup{}, err
 	}
 	s := &Subject{Owner: restore.Owner, Units: []model.UnitStatus{{Cluster: restore.Cluster, UnitStorage: model.UnitStorage{Volume: &restore.Volume}}}}
@@ -57,11 +60,11 @@ func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectResto
 	return b.ObjectBackup, err
 }
 
-// backUp exports once, and stores the export at each destination. A failure at one does not affect the others. like
-// has the cluster and the kind of the backup.
-func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (Backup, string, error) {
+// backUp exports the objects once, and stores the export at each destination in to. A failure at one destination does
+// not affect the others. like is a template that gives the backup's cluster and kind.
+func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export ExportFunc) (Backup, string, error) {
 	now := time.Now()
-	b := Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
+	b := Backup{Owner: s.Owner, incarnation: incarnationOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
 	b.ID, b.CreatedAt, b.Project = a.ids.next(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
 	if b.Left {
 		b.leftWith = s.servedIn(b.Cluster)
@@ -69,15 +72,15 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	return a.fill(ctx, s, b, to, export)
 }
 
-// fill is backUp for a backup that has its id and its place.
-func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destination, export Export) (_ Backup, warning string, failed error) {
+// fill does the work of backUp for a backup whose id and folder are already set.
+func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destination, export ExportFunc) (_ Backup, warning string, failed error) {
 	var fellBack error
-	var leftOut *objects.LeftOutError
+	var leftOut *objects.UnreadableObjectsError
 	earlier := &base{archive: a, folder: b.folder}
 	own, sum, err := a.pack(ctx, &b, export, objects.Output{
-		Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }, LeftOut: func(left *objects.LeftOutError) { leftOut = left },
-		Reached:  func(at objects.Position) { b.position = at },
-		OnVolume: func(id string) { b.marks = append(b.marks, b.ID+volumeMarkOf(id, s.unitIn(b.Cluster).Volume).suffix()) },
+		FetchBase: earlier.fetch, Spool: a.Spool, OnFallback: func(why error) { fellBack = why }, OnUnreadable: func(left *objects.UnreadableObjectsError) { leftOut = left },
+		OnPosition: func(at objects.Position) { b.position = at },
+		OnVolumeID: func(id string) { b.marks = append(b.marks, b.ID+volumeMarkOf(id, s.unitIn(b.Cluster).Volume).suffix()) },
 	})
 	earlier.newest.close() // a destination on this disk may need its room
 	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
@@ -94,7 +97,8 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 	if !b.Replaced && !b.Merged && s.unitIn(b.Cluster).Volume != nil {
 		before, _ = a.List(ctx, s.Key, b.Cluster) // a destination that fails gets no backup either
 	}
-	// Once this backup is stored, the former volume's last one is no longer the newest.
+	// Check for data loss before storing this backup, because afterwards the previous volume's last backup is no longer
+	// the newest.
 	if err := a.decideFormer(ctx, s, b, before, own.objects); err != nil {
 		return b, "", err
 	}
@@ -109,36 +113,38 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 		} else {
 			b.destinations = append(b.destinations, d)
 		}
-		// Also after a failure, so that a lower keep makes room. Each store has its own words for being full.
+		// Prune even after a failed upload, so that lowering the number of kept backups frees space. A full destination
+		// can't be recognized by its error, because each store reports that differently.
 		if err := a.prune(ctx, d, s, b); err != nil {
 			// Some stores allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
 		}
 	}
 	if len(b.destinations) > 0 && slices.ContainsFunc(before, func(old Backup) bool { return old.IsOpenLoss() }) {
-		a.closeMended(ctx, s, b, own.objects)
+		a.closeRecoveredLosses(ctx, s, b, own.objects)
 	}
 	if warning != "" {
-		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
+		a.recordEvent(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
 	}
 	if fellBack != nil {
 		text := fmt.Sprintf("backup %s%s was read through the data grid, which hides reused ids, and works only while the volume is small: %s; "+
-			"if the platform is newer than the agent, upgrade the agent and run oprc-pm rollout restart", b.ID, ofCluster(b.Cluster), MessageOf(fellBack))
-		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonFilesUnreadable, text)
+			"if the platform is newer than the agent, upgrade the agent and run oprc-pm rollout restart", b.ID, ofCluster(b.Cluster), ViewerMessage(fellBack))
+		a.recordEvent(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonFilesUnreadable, text)
 		warning = cmp.Or(warning, text)
 	}
 	if leftOut != nil && len(b.destinations) > 0 {
 		text := fmt.Sprintf("backup %s%s lacks %s that cannot be read", b.ID, ofCluster(b.Cluster), model.Counted(leftOut.Count, "object"))
-		// The event names no object, because viewers read it.
-		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectsLeftOut, text+"; oprc-pm objects backups --now gives the ids and the causes")
+		// The event must not contain object ids, because users with the viewer role can read it.
+		a.recordEvent(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectsLeftOut, text+"; oprc-pm objects backups --now gives the ids and the causes")
 		warning = strings.TrimPrefix(warning+"; "+text+": "+leftOut.Names, "; ")
 	}
 	return b, warning, failed
 }
 
-// pack compresses an export into a file, because S3 must know the size in advance. It fills in the size and the count
-// of b, and returns the file's SHA-256. After an error, the file has what has arrived.
-func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects.Output) (_ spooled, sum string, _ error) {
+// pack compresses an export into a temporary file, because S3 must know the size in advance. It sets the size and the
+// object count of b, and returns the file's SHA-256. After an error, the file holds the part of the export that has
+// arrived.
+func (a *Archive) pack(ctx context.Context, b *Backup, export ExportFunc, to objects.Output) (_ spooled, sum string, _ error) {
 	own, sum, err := a.spoolPacked("", func(packed io.Writer) (err error) {
 		to.Writer = packed
 		b.Objects, err = export(ctx, to)
@@ -148,7 +154,8 @@ func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects
 	return own, sum, err
 }
 
-// spoolPacked is spool for a text that is compressed, with a name in its header. It also returns the file's SHA-256.
+// spoolPacked is like spool, but compresses the content with gzip, and puts name in the gzip header. It also returns
+// the file's SHA-256.
 func (a *Archive) spoolPacked(name string, write func(io.Writer) error) (_ spooled, sum string, _ error) {
 	hash := sha256.New()
 	own, err := a.spool(func(file io.Writer) error {
@@ -159,17 +166,19 @@ func (a *Archive) spoolPacked(name string, write func(io.Writer) error) (_ spool
 	return own, hex.EncodeToString(hash.Sum(nil)), err
 }
 
-// note stores a further file of a backup.
+// note stores a small file next to a backup. The file's name is the backup's id followed by suffix.
 func (a *Archive) note(ctx context.Context, d Destination, b Backup, suffix, text string) error {
 	return a.put(ctx, d, b.folder, b.ID+suffix, int64(len(text)), strings.NewReader(text))
 }
 
-// keep writes marks that keep a backup from retention, or say what became of it.
+// keep writes marker files with the given suffixes next to a backup. They protect the backup from retention, or record
+// what became of it.
 func (a *Archive) keep(ctx context.Context, b Backup, suffixes ...string) error {
 	return a.noteAtAny(ctx, b, "The name of this file says why retention keeps the backup.\n", suffixes...)
 }
 
-// noteAtAny is note for all destinations of a backup, and for several files in their order. One destination is enough.
+// noteAtAny writes a file with the given text for each suffix, in order, next to each copy of a backup. It succeeds if
+// at least one destination stores all the files.
 func (a *Archive) noteAtAny(ctx context.Context, b Backup, text string, suffixes ...string) (failed error) {
 	isStored := false
 	for _, d := range b.destinations {
@@ -188,8 +197,8 @@ func (a *Archive) noteAtAny(ctx context.Context, b Backup, text string, suffixes
 	return failed
 }
 
-// store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
-// crash leaves a backup without them.
+// store uploads a backup, reads it back, and writes its receipt, the checksum file that makes the backup visible. The
+// pins and marker files are written before the receipt, so that a crash cannot leave a visible backup without them.
 func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string, wentBack time.Time) (pinned []Backup, _ error) {
 	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
 		return nil, err
@@ -228,8 +237,8 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	return pinned, err
 }
 
-// tell records an event about a deployment.
-func (a *Archive) tell(ctx context.Context, key, cluster string, kind model.EventType, reason, message string) {
+// recordEvent records an event about a deployment.
+func (a *Archive) recordEvent(ctx context.Context, key, cluster string, kind model.EventType, reason, message string) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	event := model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: key, Cluster: cluster, Reason: reason, Message: message}

@@ -10,10 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Some facts about a backup arise after it was made: its site returns with a newer revision, or that revision is
-// rejected. The state forgets them sooner than retention may, so the leader writes them beside the backup.
+// Some facts about a backup become known only after it was created: the site that the unit left returns with a newer
+// revision, or the revision that followed the backup is rejected. The replicated state may forget these facts while the
+// backup is still kept, so the leader writes them as marker files next to the backup.
 
-// mark adds those facts to the backups of one folder, the oldest first. It changes found even if it can't write.
+// mark writes the marker files that record a site's return or a revision's rejection, for the backups of one folder.
+// found is sorted oldest first. mark updates the elements of found even if it can't write the files.
 func (a *Archive) mark(ctx context.Context, d Destination, s *Subject, found []Backup) (failed error) {
 	note := func(b *Backup, suffix string) {
 		const text = "The name of this file says what followed the backup.\n"
@@ -22,7 +24,8 @@ func (a *Archive) mark(ctx context.Context, d Destination, s *Subject, found []B
 	}
 	for i := range found {
 		b := &found[i]
-		// A later backup shows that the site has served again, so the objects have changed since it left.
+		// Only the newest backup gets this marker. A later backup shows that the site has served again, so the objects
+		// have changed since the unit left.
 		if r := s.returnAfter(b); r != nil && i == len(found)-1 {
 			b.Before, b.returnedTo = r.Revision, r.CreatedAt.Unix()
 			note(b, fmt.Sprintf(returnedSuffix, b.Before, b.returnedTo))
@@ -35,12 +38,14 @@ func (a *Archive) mark(ctx context.Context, d Destination, s *Subject, found []B
 	return failed
 }
 
-// awaitsReturn reports whether a site has left after the backup, and is not known to have got a newer revision.
+// awaitsReturn reports whether b was created as its unit left the site, and the site is not known to have got a newer
+// revision since.
 func (b *Backup) awaitsReturn() bool { return b.Left && b.Before == 0 }
 
-// returnAfter returns the newer revision that a site serves after it has left with a backup, or nil.
+// returnAfter returns the newer revision that a site serves now, if b was created when the unit left that site.
+// Otherwise it returns nil.
 func (s *Subject) returnAfter(b *Backup) *model.Revision {
-	if !b.awaitsReturn() || b.life != lifeOf(&s.Deployment) {
+	if !b.awaitsReturn() || b.incarnation != incarnationOf(&s.Deployment) {
 		return nil
 	}
 	number := s.servedIn(b.Cluster)
@@ -50,8 +55,9 @@ func (s *Subject) returnAfter(b *Backup) *model.Revision {
 	return nil
 }
 
-// mayHaveRun reports whether a site may have had a group's revision before it left with a backup. The unit of a member
-// that the revision left unchanged has an older number, so that proves nothing.
+// mayHaveRun reports whether the site may already have run the group revision r when its unit left and backup b was
+// created. Revision numbers can't rule that out, because a group member that r left unchanged keeps its older revision
+// number.
 func (s *Subject) mayHaveRun(b *Backup, r *model.Revision) bool {
 	left := s.history.Find(b.leftWith)
 	return r.Group.Name != "" && !b.Predates(r) && (left == nil || left.ContentText() == r.ContentText())
@@ -67,10 +73,11 @@ func (s *Subject) servedIn(cluster string) (revision uint64) {
 	return revision
 }
 
-// marking is what a keeper remembers of its last listing, so that it lists again only if there is something to mark.
+// marking is what a keeper remembers from its last listing of backups, so that it lists them again only if a new marker
+// file must be written.
 type marking struct {
 	rejected []uint64
-	// away has the last backup of each site that has left.
+	// away holds the last backup of each site that the deployment has left.
 	away []Backup
 }
 
@@ -78,7 +85,7 @@ func (m marking) lacksRejections(s *Subject) bool {
 	return slices.ContainsFunc(s.rejected, func(number uint64) bool { return !slices.Contains(m.rejected, number) })
 }
 
-// returned returns the sites that were away, and now serve a newer revision.
+// returned returns the sites that the deployment had left, and that now serve a newer revision.
 func (m marking) returned(s *Subject) (clusters []string) {
 	for i := range m.away {
 		if s.returnAfter(&m.away[i]) != nil {

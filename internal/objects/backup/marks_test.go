@@ -35,7 +35,7 @@ func (w *world) revise(content, cause string) uint64 {
 
 func (w *world) release(content string) uint64 {
 	number := w.revise(content, "")
-	w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s0", number))
+	w.must(w.scheduler.BackUpBeforeChange(w.Context(), "till", "s0", number))
 	return number
 }
 
@@ -109,7 +109,7 @@ func TestARejectionOutlastsItsRevision(t *testing.T) {
 func TestTheBackupOfADrainedSite(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		drain := func() {
-			w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s0", 0))
+			w.must(w.scheduler.BackUpBeforeChange(w.Context(), "till", "s0", 0))
 			w.change(storage.RecordUnitStatus{Remove: []storage.UnitRef{{Cluster: "s0", Unit: "u"}}})
 			w.pass(4 * day)
 			w.elect()
@@ -152,7 +152,7 @@ func TestAnUnchangedMemberKeepsItsBackupsBeforeRejections(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		release := func(content string) uint64 {
 			number := w.reviseGroup(content, "")
-			w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s0", number))
+			w.must(w.scheduler.BackUpBeforeChange(w.Context(), "till", "s0", number))
 			return number
 		}
 		w.elect()
@@ -172,7 +172,7 @@ func TestAnUnchangedMemberKeepsItsBackupsBeforeRejections(t *testing.T) {
 func TestTheBackupOfAnUnchangedMemberAtADrainedSite(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		drain := func() {
-			w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s0", 0))
+			w.must(w.scheduler.BackUpBeforeChange(w.Context(), "till", "s0", 0))
 			w.change(storage.RecordUnitStatus{Remove: []storage.UnitRef{{Cluster: "s0", Unit: "u"}}})
 			w.pass(time.Hour)
 		}

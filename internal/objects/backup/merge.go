@@ -18,18 +18,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A merge is an ordinary backup, made of a base and the later changes of its epoch.
+// A merge applies collected changes to a base backup, and stores the result as an ordinary backup. The changes come
+// from the base's epoch (the same unbroken write history of the volume).
 
-// ErrNoFeed means that the feed does not know the changes after a backup.
+// ErrNoFeed means that no destination has a change feed with the changes after a backup.
 var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record of its changes")
 
-// Merge returns a backup with the changes after base, up to a time unless that is zero. It returns base itself if there
-// are none. It fails rather than leave a change out. d is nil if the deployment is gone.
+// Merge returns a backup that consists of base plus the changes collected after it, up to until, or all of them if
+// until is zero. It returns base itself if there are no such changes. It fails rather than leave a change out. d is nil
+// if the deployment has been deleted.
 func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
 	return a.merge(ctx, d, base, until, func(*changefeed.Merge) {})
 }
 
-// merge is Merge. It calls reads before it reads the files.
+// merge implements Merge. Before it reads the feed's files, it passes the changefeed.Merge to reads, so that the caller
+// can follow the progress.
 func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time, reads func(*changefeed.Merge)) (Backup, error) {
 	from, err := a.positionOf(ctx, base)
 	if from.Epoch == "" {
@@ -43,8 +46,8 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, model.Errorf(model.CodeConflict, "backup %s is dated after the last read%s, which has later writes, so a clock or a disk has gone back; "+
 			"name an earlier time, or a backup by its id", base.ID, ofCluster(base.Cluster))
 	}
-	base.Outage = f.OpenOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), until)
-	if !vouchesFor(record, base) || !record.IsBeyond(from) {
+	base.Outage = f.OngoingOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), until)
+	if !isKnownToBeInEpoch(record, base) || !record.IsAheadOf(from) {
 		return base, nil
 	}
 	base.position = from
@@ -55,7 +58,7 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, err
 	}
 	merged := base
-	reached, err := m.Reach()
+	reached, err := m.ReachedPosition()
 	if err == nil && len(m.Changes) > 0 {
 		merged, err = m.store(ctx, a, d, reached)
 	}
@@ -63,13 +66,15 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 	return merged, err
 }
 
-// isOutOfOrder reports whether the times say that a backup is newer than the feed, and the numbers say the opposite.
+// isOutOfOrder reports whether the timestamps say that backup b is newer than the collected changes, while the sequence
+// numbers say that b is older.
 func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) bool {
-	return !vouchesFor(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsBeyond(at)
+	return !isKnownToBeInEpoch(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsAheadOf(at)
 }
 
-// BaseOfMerge returns the newest of some backups, unless it is not from the epoch that the feed has read since. It then returns
-// the first backup of that epoch, if that is among them. A wrong clock may have dated it too early, or in the future.
+// BaseOfMerge chooses the backup to which collected changes should be applied. That is normally newest. But if the feed
+// has since read a later epoch than newest belongs to, it returns that epoch's first backup, provided that among
+// contains it. Such a backup can sort before newest if a wrong clock dated it too early or in the future.
 func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup) Backup {
 	own, err := a.positionOf(ctx, newest)
 	if err != nil {
@@ -91,7 +96,8 @@ func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup
 	return newest
 }
 
-// findEpoch returns the feed that has an epoch of a backup's site. A new destination begins new epochs, so only one has it.
+// findEpoch returns the change feed that contains the given epoch of b's site, and its record of that epoch. At most
+// one destination has the epoch, because a change of destination begins new epochs.
 func (a *Archive) findEpoch(ctx context.Context, b Backup, epoch string) (f changefeed.Feed, _ changefeed.EpochRecord, failed error) {
 	for _, d := range slices.Backward(a.Destinations) {
 		f = a.feedAt(d, path.Dir(b.folder))
@@ -104,7 +110,8 @@ func (a *Archive) findEpoch(ctx context.Context, b Backup, epoch string) (f chan
 	return f, changefeed.EpochRecord{}, cmp.Or(failed, error(ErrNoFeed))
 }
 
-// positionOf returns an empty position if a backup has none.
+// positionOf reads the backup's position in the volume's write history from its .position file. It returns an empty
+// position if the backup has no such file.
 func (a *Archive) positionOf(ctx context.Context, b Backup) (p objects.Position, failed error) {
 	if !b.has(positionSuffix) {
 		return p, nil
@@ -114,30 +121,31 @@ func (a *Archive) positionOf(ctx context.Context, b Backup) (p objects.Position,
 		if err == nil {
 			return p, nil
 		}
-		failed = model.Errorf(model.CodeFailedPrecondition, "the position of backup %s cannot be read (%s); name a backup by its id", b.ID, MessageOf(d.failure(err)))
+		failed = model.Errorf(model.CodeFailedPrecondition, "the position of backup %s cannot be read (%s); name a backup by its id", b.ID, ViewerMessage(d.failure(err)))
 	}
 	return objects.Position{}, failed
 }
 
-// merge has the changes after a backup.
+// merge pairs a base backup with the changes that were collected after it.
 type merge struct {
 	*changefeed.Merge
 	base Backup
 }
 
-// beginMerge takes a base that has its position.
+// beginMerge starts a merge of the changes after base. base.position must be set.
 func (a *Archive) beginMerge(f changefeed.Feed, base Backup, record changefeed.EpochRecord, until time.Time) *merge {
 	return &merge{a.merges.Begin(f, changefeed.Base{Site: base.Cluster, Position: base.position, CreatedAt: base.CreatedAt}, record, until), base}
 }
 
-// store makes the backup, unless an earlier merge has. Its id follows from its content.
+// store saves the result of the merge as a backup, unless an earlier merge has already saved the same result. The
+// backup's id is derived from its content, so equal merges get equal ids.
 func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reached objects.Position) (Backup, error) {
-	b := Backup{Owner: m.base.Owner, life: m.base.life, folder: m.base.folder}
+	b := Backup{Owner: m.base.Owner, incarnation: m.base.incarnation, folder: m.base.folder}
 	b.Project, b.Cluster, b.Requested, b.Merged = m.base.Project, m.base.Cluster, true, true
 	b.CreatedAt = m.base.CreatedAt.Add(time.Second) // the clocks of nodes may differ, and it must sort after its base
 	for _, c := range m.Changes {
-		if c.At.After(b.CreatedAt) {
-			b.CreatedAt = c.At
+		if c.ReadAt.After(b.CreatedAt) {
+			b.CreatedAt = c.ReadAt
 		}
 	}
 	b.ID = fmt.Sprintf("%s%.3x", idPrefix(b.CreatedAt), sha256.Sum256(fmt.Append(nil, reached)))[:len(m.base.ID)]
@@ -154,7 +162,7 @@ func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reac
 		s.Deployment = *d
 	}
 	b, _, err := a.fill(ctx, s, b, a.Destinations, func(ctx context.Context, to objects.Output) (int, error) {
-		to.Reached(reached)
+		to.OnPosition(reached)
 		return m.write(ctx, a, to)
 	})
 	if len(b.destinations) == 0 {
@@ -197,8 +205,9 @@ func (m *merge) write(ctx context.Context, a *Archive, to io.Writer) (int, error
 	return file.Count(), err
 }
 
-// NoteChanges sets ChangesUntil in the newest backup that a project has of each cluster. list is as List returns it.
-func (a *Archive) NoteChanges(ctx context.Context, owner string, list []Backup) error {
+// SetChangesUntil sets ChangesUntil, the time up to which changes are collected, in the project's newest backup of each
+// cluster. list must be in the order of List.
+func (a *Archive) SetChangesUntil(ctx context.Context, owner string, list []Backup) error {
 	own := slices.IndexFunc(list, func(b Backup) bool { return b.Owner == owner })
 	if own < 0 {
 		return nil

@@ -12,13 +12,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A proxy ends a request that is silent for a minute, and the status of an answer must precede its body. So a caller may
-// wait for a merge in several requests, and the merge goes on between them.
+// A proxy may close a request that is silent for a minute, and the server can't send filler, because the HTTP status
+// must precede the body. So a caller waits for a long merge by repeating its request, and the merge keeps running
+// between the requests.
 
-// unaskedLife is how long a merge goes on, or keeps its result, after the last request for it.
-const unaskedLife = time.Minute
+// mergeIdleTimeout is how long a merge goes on, or keeps its result, after the last request for it.
+const mergeIdleTimeout = time.Minute
 
-// longMerges has those merges. The zero value is ready for use.
+// longMerges holds the merges that keep running between requests. The zero value is ready for use.
 type longMerges struct {
 	// mu guards byKey.
 	mu    sync.Mutex
@@ -26,7 +27,7 @@ type longMerges struct {
 }
 
 type longMerge struct {
-	// expiry ends the merge, and forgets it.
+	// expiry cancels and removes the merge when no request has asked for it for mergeIdleTimeout.
 	expiry  *time.Timer
 	reading atomic.Pointer[changefeed.Merge]
 	// merged and err are set when done is closed.
@@ -35,9 +36,10 @@ type longMerge struct {
 	err    error
 }
 
-// MergeWithin is Merge for a caller who asks again after an error with model.ReasonMergeRuns. That comes after patience,
-// which must be under a minute. life must last as long as the node.
-func (a *Archive) MergeWithin(life context.Context, patience time.Duration, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
+// MergeWithTimeout is like Merge, but waits at most patience, which must be under a minute. If the merge takes longer,
+// it keeps running, and the error has the reason model.ReasonMergeRuns; the caller should then call again. The context
+// life must last as long as the node.
+func (a *Archive) MergeWithTimeout(life context.Context, patience time.Duration, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
 	m := a.joinMerge(life, d, base, until)
 	select {
 	case <-m.done:
@@ -52,17 +54,17 @@ func (a *Archive) MergeWithin(life context.Context, patience time.Duration, d *m
 	return base, model.Errorf(model.CodeConflict, "merging the changes%s: %s read", ofCluster(base.Cluster), model.Counted(files, "file")).Because(model.ReasonMergeRuns)
 }
 
-// joinMerge returns the merge that runs for the same question, or begins it.
+// joinMerge returns the running merge with the same base and end time, or starts a new one.
 func (a *Archive) joinMerge(life context.Context, d *model.Deployment, base Backup, until time.Time) *longMerge {
 	a.long.mu.Lock()
 	defer a.long.mu.Unlock()
 	key := fmt.Sprint(base.folder, base.ID, until.Unix())
-	if m := a.long.byKey[key]; m != nil && m.expiry.Reset(unaskedLife) {
+	if m := a.long.byKey[key]; m != nil && m.expiry.Reset(mergeIdleTimeout) {
 		return m
 	}
 	ctx, cancel := context.WithCancel(life)
 	m := &longMerge{done: make(chan struct{})}
-	m.expiry = time.AfterFunc(unaskedLife, func() {
+	m.expiry = time.AfterFunc(mergeIdleTimeout, func() {
 		cancel()
 		a.long.forget(m)
 	})

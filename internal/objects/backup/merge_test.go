@@ -144,7 +144,7 @@ func TestALongMergeOutlivesItsRequests(t *testing.T) {
 				return ctx.Err()
 			}
 		})
-		ask := func() (Backup, error) { return c.MergeWithin(c.Context(), 10*time.Second, nil, base, time.Time{}) }
+		ask := func() (Backup, error) { return c.MergeWithTimeout(c.Context(), 10*time.Second, nil, base, time.Time{}) }
 		if _, err := ask(); model.ReasonOf(err) != model.ReasonMergeRuns || <-walks {
 			c.Fatalf("got %v, want a merge that runs, and ends early", err)
 		}
@@ -161,7 +161,7 @@ func TestALongMergeOutlivesItsRequests(t *testing.T) {
 func TestAnEpochSortsAfterOneFromAFastClock(t *testing.T) {
 	var ended changefeed.EndedEpoch
 	ended.Epoch = newID(time.Now().Add(time.Hour))
-	if got := nextEpoch(changefeed.SiteRecord{Ended: []changefeed.EndedEpoch{ended}}); got <= ended.Epoch || !IsID(got) {
+	if got := nextEpoch(changefeed.SiteRecord{EndedEpochs: []changefeed.EndedEpoch{ended}}); got <= ended.Epoch || !IsID(got) {
 		t.Errorf("got %s, want an id after %s", got, ended.Epoch)
 	}
 }
@@ -239,7 +239,7 @@ func TestAMisdatedEpochKeepsItsChanges(t *testing.T) {
 func (c *chain) hasAllSales(b Backup, d *disk) {
 	c.Helper()
 	var got, want bytes.Buffer
-	export, err := c.Check(c.Context(), b)
+	export, err := c.VerifyAndOpen(c.Context(), b)
 	c.must(err)
 	c.must(export(c.Context(), &got))
 	_, err = d.export(&want, uint64(len(d.sales)))
@@ -273,7 +273,7 @@ func TestAFailedLastBackupNamesTheUncollectedChanges(t *testing.T) {
 		stalled, cancel := context.WithCancel(c.Context())
 		cancel()
 		for _, ctx := range []context.Context{c.Context(), stalled} {
-			if err := c.scheduler.BackUpBefore(ctx, "till", "s0", 0); err == nil || !strings.Contains(err.Error(), want) {
+			if err := c.scheduler.BackUpBeforeChange(ctx, "till", "s0", 0); err == nil || !strings.Contains(err.Error(), want) {
 				c.Errorf("got %v, want %q", err, want)
 			}
 		}

@@ -10,7 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// eachObject passes the header of a backup to begin, and then its objects to visit. They name their collections.
+// eachObject calls begin with the header of a backup, and then visit with each object. Every object has its Collection
+// set.
 func (a *Archive) eachObject(ctx context.Context, b Backup, begin func(*objects.Header), visit func(model.Object) error) error {
 	copied, err := a.copyOf(ctx, b)
 	if err != nil {
@@ -39,7 +40,7 @@ func readExport(export io.Reader, begin func(*objects.Header), visit func(model.
 	return err
 }
 
-// copyOf returns an intact copy of a backup's compressed export.
+// copyOf downloads an intact copy of a backup's compressed export to a temporary file.
 func (a *Archive) copyOf(ctx context.Context, b Backup) (copied spooled, err error) {
 	for _, d := range b.destinations {
 		if copied, err = a.spool(func(w io.Writer) error { return checkCopy(ctx, d.in(b.folder), b, w) }); err == nil {

@@ -17,17 +17,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// placeOfPublished returns the folder and the name of a publication's file. The folder is beside rootFolder, because
-// admins remove backups by hand. The names sort from old to new.
+// placeOfPublished returns the folder and the name of a publication's file. The folder is outside rootFolder, so that
+// admins who remove backups by hand don't remove publications too. The names sort from old to new.
 func placeOfPublished(key string, p *storage.Publication) (folder, name string) {
 	return path.Join("..", "publications", key, p.Name), fmt.Sprintf("%016d-%s%s", p.Stamp, p.Sum, destination.ExportSuffix)
 }
 
-// PutPublished stores the compressed file of a publication, and reads it back. One destination is enough, and warn is
-// told if the other one fails.
-func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publication, packed []byte, warn func(string)) error {
+// PutPublicationFile stores the compressed file of a publication, and reads it back. It succeeds if at least one
+// destination stores the file, and then calls warn if another destination has failed.
+func (a *Archive) PutPublicationFile(ctx context.Context, key string, p *storage.Publication, packed []byte, warn func(string)) error {
 	folder, name := placeOfPublished(key, p)
-	failed, isStored := a.Configured(), false
+	failed, isStored := a.CheckConfigured(), false
 	for _, d := range a.Destinations {
 		err := a.put(ctx, d, folder, name, int64(len(packed)), bytes.NewReader(packed))
 		if err == nil {
@@ -39,16 +39,17 @@ func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publi
 		}
 	}
 	if !isStored { // with the code unavailable, a client would send the file again and again
-		return model.Errorf(model.CodeFailedPrecondition, "the file cannot be stored, so nothing was published: %s", MessageOf(failed))
+		return model.Errorf(model.CodeFailedPrecondition, "the file cannot be stored, so nothing was published: %s", ViewerMessage(failed))
 	}
 	if failed != nil {
-		warn("one destination lacks the file: " + MessageOf(failed))
+		warn("one destination lacks the file: " + ViewerMessage(failed))
 	}
 	return nil
 }
 
-// HasLostPublished reports whether all destinations answer, and have neither a publication's file nor a later one.
-func (a *Archive) HasLostPublished(ctx context.Context, key string, p *storage.Publication) bool {
+// IsPublicationFileLost reports whether all destinations respond, and none of them has the publication's file or a
+// later version.
+func (a *Archive) IsPublicationFileLost(ctx context.Context, key string, p *storage.Publication) bool {
 	folder, name := placeOfPublished(key, p)
 	for _, d := range a.Destinations {
 		files, err := d.walk(ctx, folder)
@@ -64,10 +65,11 @@ func (a *Archive) HasLostPublished(ctx context.Context, key string, p *storage.P
 	return true
 }
 
-// ReadPublished calls use with the export in a publication's file, once a copy of all of it has passed its checksum.
-func (a *Archive) ReadPublished(ctx context.Context, key string, p *storage.Publication, use func(export io.Reader) error) error {
+// ReadPublicationFile downloads a publication's file, verifies its checksum, and then calls use with the uncompressed
+// export.
+func (a *Archive) ReadPublicationFile(ctx context.Context, key string, p *storage.Publication, use func(export io.Reader) error) error {
 	folder, name := placeOfPublished(key, p)
-	failed := a.Configured()
+	failed := a.CheckConfigured()
 	for _, d := range a.Destinations {
 		if err := d.probe(ctx); err != nil {
 			failed = d.failure(err)
@@ -80,7 +82,7 @@ func (a *Archive) ReadPublished(ctx context.Context, key string, p *storage.Publ
 		copied.close()
 		failed = d.failure(err)
 	}
-	return model.Errorf(model.CodeConflict, "the file of publication %s cannot be read (%s); check that all nodes share that destination, or publish the file again", p.Name, MessageOf(failed))
+	return model.Errorf(model.CodeConflict, "the file of publication %s cannot be read (%s); check that all nodes share that destination, or publish the file again", p.Name, ViewerMessage(failed))
 }
 
 // consume passes the export to use, and closes the file.
@@ -102,8 +104,9 @@ func (s spooled) unpack(use func(export io.Reader) error) error {
 	return use(export)
 }
 
-// NewestPublished returns p with the newest file that a destination has. Perhaps that one was never published.
-func (a *Archive) NewestPublished(ctx context.Context, key string, p *storage.Publication) *storage.Publication {
+// NewestPublicationFile returns p at the version of the newest file that any destination has. That file may have been
+// stored without ever being published.
+func (a *Archive) NewestPublicationFile(ctx context.Context, key string, p *storage.Publication) *storage.Publication {
 	folder, _ := placeOfPublished(key, p)
 	for _, d := range a.Destinations {
 		files, _ := d.walk(ctx, folder) // the read that follows reports a failure
@@ -117,8 +120,9 @@ func (a *Archive) NewestPublished(ctx context.Context, key string, p *storage.Pu
 	return p
 }
 
-// PrunePublished removes the files of a publication that are older than a stamp, except those in the history of p, which may be nil.
-func (a *Archive) PrunePublished(ctx context.Context, key, name string, stamp int64, p *storage.Publication) {
+// PrunePublicationFiles removes the files of a publication whose version stamp is lower than stamp, except the versions
+// in p's history. p may be nil.
+func (a *Archive) PrunePublicationFiles(ctx context.Context, key, name string, stamp int64, p *storage.Publication) {
 	folder, bound := placeOfPublished(key, &storage.Publication{Publication: model.Publication{Name: name}, Stamp: stamp})
 	isKept := map[string]bool{}
 	for i := 0; p != nil && i < len(p.Versions); i++ {
@@ -140,19 +144,22 @@ func (a *Archive) PrunePublished(ctx context.Context, key, name string, stamp in
 	}
 }
 
-// countPublished returns model.ObjectBackup.Published.
+// countPublished returns the number of objects that publications deliver to a cluster, for
+// model.ObjectBackup.Published.
 func (a *Archive) countPublished(ctx context.Context, key, cluster string) (count int, err error) {
-	if a.Published != nil {
+	if a.PublicationsFor != nil {
 		_, err = a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-			_, count, err = a.Published(r, key, cluster)
+			_, count, err = a.PublicationsFor(r, key, cluster)
 			return err
 		})
 	}
 	return count, err
 }
 
-// PinIfEmptied pins what a backup of a volume would pin now. It precedes the first delivery to that volume, whose
-// objects could hide a lost disk. It calls count only if the cluster has backups. One destination is enough.
+// PinIfEmptied pins a cluster's earlier backups if its volume has lost most of their objects, just as a new backup
+// would. Call it before the first delivery of a publication to a volume, because the delivered objects could hide that
+// the disk was lost. count returns the volume's number of objects, and is called only if the cluster has backups.
+// Success at one destination is enough.
 func (a *Archive) PinIfEmptied(ctx context.Context, s *Subject, cluster string, count func() (int, error)) (failed error) {
 	var pinned []Backup
 	var now Backup
@@ -173,7 +180,7 @@ func (a *Archive) PinIfEmptied(ctx context.Context, s *Subject, cluster string, 
 	}
 	if len(pinned) > 0 {
 		last := pinned[len(pinned)-1]
-		a.tell(ctx, s.Key, cluster, model.EventWarning, model.ReasonObjectBackupPinned, fmt.Sprintf(
+		a.recordEvent(ctx, s.Key, cluster, model.EventWarning, model.ReasonObjectBackupPinned, fmt.Sprintf(
 			"the volume%s has only %s, so backup %s (%s) will be kept until an admin removes the pin",
 			ofCluster(cluster), model.Counted(now.Objects, "object"), last.ID, model.Counted(last.Objects, "object")))
 	}

@@ -14,38 +14,41 @@ import (
 // report is what a deployment's status says about its backups. Each change costs a write, so it holds nothing that
 // changes only because time passes.
 type report struct {
-	life      string
-	status    model.BackupStatus
-	condition model.Condition
+	incarnation string
+	status      model.BackupStatus
+	condition   model.Condition
 }
 
-// reportsPerInterval limits the writes for a fleet, in which some site has always just been backed up.
+// reportsPerInterval limits how often per backup interval a status is written if only its numbers have changed. In a
+// large fleet, some site has always just been backed up, so the numbers change constantly.
 const reportsPerInterval = 24
 
 // publish passes a new report on to the dispatcher.
 func (k *keeper) publish() {
 	s := k.subject.Load()
 	k.publishFailures(s)
-	next := report{life: lifeOf(&s.Deployment)}
-	if err := k.deps.Archive.Configured(); err != nil {
+	next := report{incarnation: incarnationOf(&s.Deployment)}
+	if err := k.deps.Archive.CheckConfigured(); err != nil {
 		next.condition = condition(model.ConditionFalse, model.ReasonNoBackupDestination, "%v", err)
 	} else {
 		next.status = k.status(s)
-		next.condition = k.judge(s, next.status)
+		next.condition = k.evaluateCondition(s, next.status)
 	}
 	switch {
 	case next == k.report:
 	case !k.listed && time.Since(k.began) < listTimeout, !k.listed && !model.BackupNeedsAttention(next.condition.Reason):
-		// The recorded one is better, unless the first listing hangs beyond its deadline.
+		// Keep the stored status until the first listing ends, because it knows more than this leader does. Replace it
+		// only if the listing has exceeded its timeout and the backups need attention.
 	case next.condition == k.report.condition && len(k.series) > 1 && time.Now().Before(k.quietUntil):
 	default:
 		k.quietUntil = time.Now().Add(s.interval() / reportsPerInterval)
 		k.setReport(next)
-		k.deps.Changed(k.key)
+		k.deps.OnReportChanged(k.key)
 	}
 }
 
-// publishFailures passes the state of each cluster on, if its unit's record says something else.
+// publishFailures records each cluster's current backup failure, if any, and notifies the dispatcher if a unit record
+// may need updating.
 func (k *keeper) publishFailures(s *Subject) {
 	failures, isNews := map[string]string{}, false
 	k.mu.Lock()
@@ -54,7 +57,7 @@ func (k *keeper) publishFailures(s *Subject) {
 	for _, one := range k.series {
 		switch {
 		case one.failure != nil:
-			failures[one.cluster] = withoutCluster(MessageOf(one.failure), one.cluster)
+			failures[one.cluster] = withoutCluster(ViewerMessage(one.failure), one.cluster)
 		case behind[one.cluster] != "":
 			failures[one.cluster] = behind[one.cluster]
 		case !one.due(s):
@@ -71,7 +74,7 @@ func (k *keeper) publishFailures(s *Subject) {
 	k.failures = failures
 	k.mu.Unlock()
 	if isNews {
-		k.deps.Changed(k.key)
+		k.deps.OnReportChanged(k.key)
 	}
 }
 
@@ -85,7 +88,7 @@ func (k *keeper) status(s *Subject) model.BackupStatus {
 	sum, listed := model.BackupStatus{Clusters: len(k.series)}, false
 	for _, one := range k.series {
 		sum.OverdueAt = earlier(sum.OverdueAt, one.deadline(s))
-		listed = listed || slices.ContainsFunc(one.shelves, func(f shelf) bool { return !f.listed.IsZero() })
+		listed = listed || slices.ContainsFunc(one.summaries, func(f listingSummary) bool { return !f.listed.IsZero() })
 		if b := one.newest(); b.ID == "" {
 			sum.Missing++
 		} else {
@@ -98,8 +101,9 @@ func (k *keeper) status(s *Subject) model.BackupStatus {
 	return sum
 }
 
-// judge returns the condition. It explains the first cluster with the worst state, and counts the others.
-func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
+// evaluateCondition returns the deployment's BackedUp condition. Its message explains the first cluster in the worst
+// state, and counts the other clusters in that state.
+func (k *keeper) evaluateCondition(s *Subject, status model.BackupStatus) model.Condition {
 	var overdue, failed []*series
 	pinned, untried := "", false
 	for _, one := range k.series {
@@ -110,7 +114,7 @@ func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
 			failed = append(failed, one)
 		}
 		untried = untried || one.retryAt.IsZero() && one.due(s)
-		for _, f := range one.shelves {
+		for _, f := range one.summaries {
 			if f.pinned != "" {
 				pinned = max(pinned, f.pinned+ofCluster(one.cluster))
 			}
@@ -136,7 +140,7 @@ func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
 }
 
 func (k *keeper) awaited(status model.BackupStatus) string {
-	if start := k.series[0].shelves[0].notBefore; time.Now().Before(start) {
+	if start := k.series[0].summaries[0].notBefore; time.Now().Before(start) {
 		return "an earlier deployment has left backups; to leave time for a restore, new ones begin at " + start.UTC().Format(time.RFC3339)
 	}
 	if status.Clusters == 1 {
@@ -150,7 +154,7 @@ func (k *keeper) explain(all []*series, what string) string {
 	if cause := cmp.Or(first.failure, k.unlisted); k.offline(first) {
 		why = "the cluster is offline"
 	} else if cause != nil {
-		why = withoutCluster(MessageOf(cause), first.cluster)
+		why = withoutCluster(ViewerMessage(cause), first.cluster)
 	}
 	more := ""
 	if len(all) > 1 {
@@ -159,13 +163,14 @@ func (k *keeper) explain(all []*series, what string) string {
 	return fmt.Sprintf("the backup%s%s %s: %s", ofCluster(first.cluster), more, what, why)
 }
 
-// withoutCluster shortens a message for a text that names the cluster already.
+// withoutCluster removes the prefix "cluster NAME: " from a message, for use in a text that already names the cluster.
 func withoutCluster(message, cluster string) string {
 	return strings.TrimPrefix(message, "cluster "+cluster+": ")
 }
 
-// MessageOf describes a failure for viewers, who may see neither the ids of objects nor the insides of a node.
-func MessageOf(err error) string {
+// ViewerMessage describes a failure for users with the viewer role, who may see neither object ids nor a node's
+// internal details.
+func ViewerMessage(err error) string {
 	known, is := errors.AsType[*model.Error](err)
 	switch code := model.CodeOf(err); {
 	case code == model.CodeClusterFailed, code == model.CodeTooLarge:

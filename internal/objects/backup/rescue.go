@@ -8,15 +8,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Rescue backs up a cluster whose data grid has run on after a full volume, whether or not the deployment asks for
-// backups. It makes one attempt, and returns the id of the backup, or "" if the deployment is gone.
-func (s *Scheduler) Rescue(ctx context.Context, key, cluster string) (id string, _ error) {
+// BackUpAfterFullVolume backs up a cluster whose data grid kept running after its volume was full, whether or not the
+// deployment asks for backups. It makes one attempt, and returns the id of the backup, or "" if the deployment has been
+// deleted.
+func (s *Scheduler) BackUpAfterFullVolume(ctx context.Context, key, cluster string) (id string, _ error) {
 	subject, err := s.deps.Archive.subject(ctx, key)
 	if err != nil || subject.Key == "" {
 		return "", err
 	}
-	if err = s.deps.Archive.Configured(); err == nil {
-		inTurn(ctx, s.beforeChange, func(turn *objects.Turn) {
+	if err = s.deps.Archive.CheckConfigured(); err == nil {
+		runWithPermit(ctx, s.beforeChange, func(turn *objects.Permit) {
 			id, err = s.backUpNow(ctx, turn, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Rescued: true})
 		})
 	}

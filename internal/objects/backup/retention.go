@@ -12,18 +12,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// isAside reports whether a backup says nothing about the objects that were served.
+// isAside reports whether a backup must be ignored when working out which objects the cluster served: it is damaged, or
+// it holds objects that a restore replaced.
 func (b Backup) isAside() bool { return b.Damaged || b.Replaced }
 
-// lacksMostOf reports whether a backup has under half the objects of an earlier one, with or without the published
-// ones. Both lose the same number, because the earlier one may have had those objects from an import.
+// lacksMostOf reports whether b has fewer than half the objects of the earlier backup old, counted with or without
+// published objects. The same number of published objects is subtracted from both counts, because old may have got
+// those objects from an import.
 func (b *Backup) lacksMostOf(old *Backup) bool {
 	published := max(b.Published, old.Published)
 	return 2*b.Objects < old.Objects || 2*max(0, b.Objects-published) < old.Objects-published
 }
 
-// mayLackMostOf is lacksMostOf for an earlier backup that is known to precede a loss. The publications may have grown
-// since, and one with fewer objects than they have precedes their delivery.
+// mayLackMostOf is a more sensitive lacksMostOf, for an earlier backup that is known to precede a data loss. It allows
+// for publications that have grown since old was created. If old has fewer objects than the publications, it predates
+// their delivery, so none of its objects count as published.
 func (b *Backup) mayLackMostOf(old *Backup) bool {
 	own := old.Objects
 	if published := cmp.Or(old.Published, b.Published); own >= published {
@@ -39,7 +42,8 @@ func (b *Backup) publishedText() string {
 	return fmt.Sprintf(", of which up to %d are published", min(b.Published, b.Objects))
 }
 
-// pin returns the backups that it has pinned, the oldest first.
+// pin writes a .pinned marker file for each of pins, so that retention keeps them. It returns the backups that it has
+// pinned, oldest first.
 func (a *Archive) pin(ctx context.Context, d Destination, pins []Backup) ([]Backup, error) {
 	const text = "Retention keeps this backup until you remove this file.\n"
 	slices.SortFunc(pins, oldestFirst)
@@ -52,10 +56,12 @@ func (a *Archive) pin(ctx context.Context, d Destination, pins []Backup) ([]Back
 	return pins, nil
 }
 
-// toPin returns the backups to pin before the next one. kept are in one folder, the oldest first.
+// toPin returns the earlier backups that must be pinned because the backup next has far fewer objects. kept lists the
+// backups of one folder, oldest first.
 //
-// A fall is a count under half of the largest one since the previous fall. It pins that largest backup. It also
-// pins the last one that had over twice the objects, because that one has the newest values.
+// A drop is an object count below half of the largest count since the previous drop. If next is a drop, toPin returns
+// the backup with that largest count. It also returns the last backup that had more than twice as many objects as next,
+// because that backup has the newest values.
 func toPin(kept []Backup, next Backup) []Backup {
 	largest, last := -1, -1
 	for i, b := range kept {
@@ -81,8 +87,9 @@ func toPin(kept []Backup, next Backup) []Backup {
 // noticeTime is how long the leader may take to see that a site has started from an old disk.
 const noticeTime = 10 * time.Minute
 
-// lastBefore returns the backups to pin if the next one is the first since the site went back in time. The very last
-// one may already have the old objects. kept are in one folder, the oldest first.
+// lastBefore returns the backups to pin if the site started from an old disk at wentBack, and has had no backup since.
+// It may return several, because the newest backup may already contain the old disk's objects. kept lists the backups
+// of one folder, oldest first.
 func lastBefore(kept []Backup, wentBack time.Time) (pins []Backup) {
 	for _, b := range slices.Backward(kept) {
 		if b.CreatedAt.After(wentBack) {
@@ -121,16 +128,18 @@ func pinWarning(b Backup, pinned []Backup) string {
 	return fmt.Sprintf("backup %s%s %s, so %s will be kept until an admin removes the pin", b.ID, ofCluster(b.Cluster), cause, strings.Join(names, " and "))
 }
 
-// rejectionsKept is for how many rejected contents a folder keeps a backup, whatever the policy says.
+// rejectionsKept is the number of most recently rejected releases (counted by distinct content) for which a folder
+// keeps the preceding backup, regardless of the retention policy.
 const rejectionsKept = 3
 
-// beforeRejections returns the backup before the first release of each of the last rejected contents. The backups
-// before its later releases may have spoilt objects. found is sorted from old to new.
+// beforeRejections returns the backups that retention must keep because a release was rejected, keyed by the release's
+// content. For each recently rejected content, that is the backup from before the content was first rolled out. Backups
+// from before later rollouts of the same content may already have corrupted objects. found is sorted from old to new.
 func beforeRejections(found []Backup, life string) map[string]Backup {
 	first := map[string]Backup{}
 	for _, b := range slices.Backward(found) {
 		switch later, known := first[b.rejected]; {
-		case b.rejected == "" || b.Damaged || b.life != life:
+		case b.rejected == "" || b.Damaged || b.incarnation != life:
 		case b.Before == later.Before: // the release was put off, so the later backup has more writes
 		case known || len(first) < rejectionsKept:
 			first[b.rejected] = b
@@ -139,9 +148,9 @@ func beforeRejections(found []Backup, life string) map[string]Backup {
 	return first
 }
 
-// prune keeps as many intact backups up to newest as the policy says, and removes the older ones. It counts only those
-// of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored,
-// and those of beforeRejections and basesOf.
+// prune applies the retention policy. It keeps the configured number of intact backups, counting back from newest, and
+// removes the older ones. It considers only backups of the same kind and deployment as newest. Without a policy, it
+// removes nothing. It never removes a backup that is being restored, or that beforeRejections or basesOf returns.
 func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest Backup) error {
 	if s.EffectiveBackup() == nil || s.keepsAll {
 		return nil
@@ -158,11 +167,11 @@ func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest B
 	}
 	earlier, _ := slices.BinarySearchFunc(found, newest, oldestFirst)
 	_ = a.mark(ctx, d, s, found[:earlier]) // a full disk must be pruned, and the keeper tries again
-	keep, clean, bases := s.EffectiveBackup().Kept(), beforeRejections(found, newest.life), basesOf(s, found)
+	keep, clean, bases := s.EffectiveBackup().Kept(), beforeRejections(found, newest.incarnation), basesOf(s, found)
 	for _, b := range slices.Backward(found) {
 		switch {
 		case b.Pinned, b.Rescued, clean[b.rejected].ID == b.ID:
-		case b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
+		case b.ID > newest.ID || b.Kind() != newest.Kind() || b.incarnation != newest.incarnation:
 		case keep == 0 && (slices.Contains(restored, b.ID) || bases[b.ID]):
 		case keep == 0:
 			names = append(names, b.fileNames()...)
@@ -180,8 +189,8 @@ func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest B
 	return nil
 }
 
-// fileNames returns the files of a backup that is not pinned. The export comes first, so that a crash leaves no backup
-// without its marks.
+// fileNames returns the files to remove for a backup that is not pinned. The export comes first, so that a crash during
+// removal cannot leave a listed backup without its marker files.
 func (b *Backup) fileNames() []string {
 	names := append([]string{b.dataName(), b.receiptName()}, b.marks...)
 	if b.marked {
@@ -193,7 +202,7 @@ func (b *Backup) fileNames() []string {
 	return names
 }
 
-// beingRestored returns the ids of the backups that restores of a backup's deployment are using.
+// beingRestored returns the ids of the backups that restores of b's deployment are using.
 func (a *Archive) beingRestored(ctx context.Context, b Backup) (ids []string, _ error) {
 	key, _, _ := strings.Cut(b.folder, "/")
 	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {

@@ -19,29 +19,33 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// atOnce is how many scheduled backups work at a time, see objects.Turns. As many listings run beside them.
+// atOnce is how many scheduled backups run at a time; see objects.Semaphore. The same number of listings may run in
+// addition.
 const atOnce = 4
 
-// Deps of a Scheduler; all are required.
+// Deps holds the dependencies of a Scheduler. All fields are required.
 type Deps struct {
 	Archive *Archive
-	// Export exports one of a Subject's Clusters. The code throttled means that another transfer goes first.
+	// Export exports a deployment's objects in one of Subject.Clusters. The error code throttled means that the site is
+	// busy with another transfer.
 	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, to objects.Output) (int, error)
-	// Changes reads the changes of one of those clusters. Written is health.Monitor.Written.
-	Changes func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
-	Written func(cluster, claim string) (written string, at time.Time)
-	// Offline reports whether a cluster is known not to answer.
-	Offline func(cluster string) bool
-	// Changed is told of a deployment whose Report has changed. Made is told of each backup.
-	Changed func(key string)
-	Made    func(key string, b model.ObjectBackup)
-	Metrics *metrics.Set
+	// ReadChanges reads the changed objects of one cluster. WriteMarker returns the marker that a site last reported
+	// for a claim, and the time of that report. The marker changes whenever the data grid writes.
+	ReadChanges func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
+	WriteMarker func(cluster, claim string) (written string, at time.Time)
+	// IsOffline reports whether a cluster is known not to answer.
+	IsOffline func(cluster string) bool
+	// OnReportChanged is called with the key of a deployment whose backup status has changed. OnBackupStored is called
+	// for each new backup.
+	OnReportChanged func(key string)
+	OnBackupStored  func(key string, b model.ObjectBackup)
+	Metrics         *metrics.Set
 }
 
 // Scheduler makes the backups that deployments ask for, while its node leads.
 type Scheduler struct {
 	deps                                      Deps
-	backingUp, beforeChange, listing, reading objects.Turns
+	backingUp, beforeChange, listing, reading objects.Semaphore
 	// sharedBefore has the keys of the deployments whose shared objects are being backed up before a change.
 	sharedBefore      sync.Map
 	succeeded, failed *metrics.Counter
@@ -53,8 +57,8 @@ type Scheduler struct {
 // NewScheduler returns a Scheduler. It does no I/O.
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
-		deps: deps, backingUp: objects.NewTurns(atOnce), listing: objects.NewTurns(atOnce), keepers: map[string]*keeper{},
-		beforeChange: objects.NewTurns(beforeChangeAtOnce), reading: objects.NewTurns(readsAtOnce),
+		deps: deps, backingUp: objects.NewSemaphore(atOnce), listing: objects.NewSemaphore(atOnce), keepers: map[string]*keeper{},
+		beforeChange: objects.NewSemaphore(beforeChangeAtOnce), reading: objects.NewSemaphore(readsAtOnce),
 		succeeded: deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
 	}
 	deps.Metrics.NewGauge(metricOverdue, s.overdue)
@@ -62,18 +66,19 @@ func NewScheduler(deps Deps) *Scheduler {
 	return s
 }
 
-// Report returns the status and the condition of a deployment's backups. The condition is empty until this leader
-// has looked at them.
+// Report returns the status and the condition of a deployment's backups. The condition is empty until this leader has
+// evaluated the backups.
 func (s *Scheduler) Report(d *model.Deployment) (model.BackupStatus, model.Condition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if k := s.keepers[d.Key]; k != nil && k.report.life == lifeOf(d) {
+	if k := s.keepers[d.Key]; k != nil && k.report.incarnation == incarnationOf(d) {
 		return k.report.status, k.report.condition
 	}
 	return model.BackupStatus{}, model.Condition{}
 }
 
-// Failures implements dispatch.Deps.BackupFailures. The caller must not change the result.
+// Failures returns, for each cluster of a deployment, why its backup fails, or "" if it is up to date. The caller must
+// not change the result. Failures implements dispatch.Deps.BackupFailures.
 func (s *Scheduler) Failures(key string) map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +99,8 @@ func (s *Scheduler) overdue() (count float64) {
 	return count
 }
 
-// writeLags writes the longest lag of each site's deployments.
+// writeLags writes a gauge for each site: how far the collection of changes lags behind, for the site's worst
+// deployment.
 func (s *Scheduler) writeLags(w io.Writer) {
 	oldest := map[string]time.Time{}
 	s.mu.Lock()
@@ -109,7 +115,8 @@ func (s *Scheduler) writeLags(w io.Writer) {
 	}
 }
 
-// Lead runs a keeper for each deployment that asks for backups, until ctx ends.
+// Lead runs a keeper goroutine, which schedules the backups, for each deployment that asks for backups. It runs on the
+// leader until ctx ends.
 func (s *Scheduler) Lead(ctx context.Context) {
 	var keepers sync.WaitGroup
 	for ctx.Err() == nil {
@@ -124,7 +131,8 @@ func (s *Scheduler) Lead(ctx context.Context) {
 	clear(s.keepers)
 }
 
-// fileReasons are those of the events that follow a change of the files by any node, or ask for a look at them.
+// fileReasons lists the reasons of the events after which the leader lists a cluster's backups again: some node has
+// changed the backup files, or the files must be checked.
 var fileReasons = []string{
 	model.ReasonObjectsBackedUp, model.ReasonObjectBackupDamaged, model.ReasonRestoreDone, model.ReasonVolumeHistoryEnded, model.ReasonLossClosed,
 	model.ReasonStartedEmpty,
@@ -175,7 +183,7 @@ func (s *Scheduler) follow(ctx context.Context, keepers *sync.WaitGroup) error {
 	return err
 }
 
-// listAgain has a deployment's keeper list the folder of a cluster, after a pause at most.
+// listAgain tells a deployment's keeper to list the backups of a cluster again, at the latest after pause.
 func (s *Scheduler) listAgain(key, cluster string, pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +203,7 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 	case k == nil && want:
 		ctx, stop := context.WithCancel(ctx)
 		k = &keeper{
-			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), steppedAside: make(chan struct{}, 1),
+			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), slotYielded: make(chan struct{}, 1),
 			changed: make(chan struct{}, 1), wasTouched: make(chan struct{}, 1), touched: map[string]bool{}, mayHaveLast: map[string]bool{},
 		}
 		s.keepers[key] = k
@@ -209,18 +217,20 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 	}
 }
 
-// inTurn runs work once it has one of the turns, or never if ctx ends first.
-func inTurn(ctx context.Context, turns objects.Turns, work func(*objects.Turn)) {
-	if turn := turns.Take(ctx); turn != nil {
-		defer turn.End()
+// runWithPermit acquires a permit from the semaphore, runs work, and releases the permit. It does not run work if ctx
+// ends first.
+func runWithPermit(ctx context.Context, turns objects.Semaphore, work func(*objects.Permit)) {
+	if turn := turns.Acquire(ctx); turn != nil {
+		defer turn.Release()
 		work(turn)
 	}
 }
 
-// export returns the export of one of a subject's Clusters. slow is objects.Output.Slow.
-func (d *Deps) export(subject *Subject, cluster string, slow func()) Export {
+// export returns a function that exports one of subject.Clusters. slow is called when the export spends most of its
+// time waiting for the site.
+func (d *Deps) export(subject *Subject, cluster string, slow func()) ExportFunc {
 	return func(ctx context.Context, to objects.Output) (int, error) {
-		to.Slow = slow
+		to.OnSlow = slow
 		return d.Export(ctx, &subject.Deployment, subject.Units, cluster, to)
 	}
 }

@@ -42,7 +42,7 @@ func TestAMonthOfBackups(t *testing.T) {
 		days(7)
 		for _, site := range w.sites {
 			w.holds(site, "100 100 100")
-			if times := w.made[site]; len(times) != 7 || (times[6].Sub(times[0])-6*day).Abs() > lookEvery {
+			if times := w.made[site]; len(times) != 7 || (times[6].Sub(times[0])-6*day).Abs() > pollInterval {
 				w.Errorf("%s was backed up at %v, want at the same time on seven days", site, times)
 			}
 		}
@@ -55,7 +55,7 @@ func TestAMonthOfBackups(t *testing.T) {
 		w.says(model.ReasonObjectBackupOverdue, "cluster s1 is overdue: the cluster is offline")
 		w.holds("s1", "100 100 100")
 		w.set(func() { w.offline = "" })
-		w.pass(time.Minute + lookEvery)
+		w.pass(time.Minute + pollInterval)
 		w.says(model.ReasonObjectsBackedUp, "")
 
 		w.set(func() { w.fault = refused })
@@ -237,14 +237,14 @@ func TestTheStatusCountsABackupBeforeAChange(t *testing.T) {
 		for _, site := range w.sites {
 			w.set(func() { w.objects[site] = 1000 })
 			release.Go(func() {
-				if err := w.scheduler.BackUpBefore(w.Context(), "till", site, 2); err != nil {
+				if err := w.scheduler.BackUpBeforeChange(w.Context(), "till", site, 2); err != nil {
 					w.Error(err)
 				}
 			})
 			w.pass(time.Second)
 		}
 		release.Wait()
-		w.pass(2 * lookEvery)
+		w.pass(2 * pollInterval)
 		if got := w.subject().BackupStatus.Objects; got != 8000 || w.writes-writes > 2 {
 			w.Errorf("got %d objects after %d writes, want 8000 after at most 2", got, w.writes-writes)
 		}
@@ -256,7 +256,7 @@ func TestKeepSparesRescuedBackups(t *testing.T) {
 		w.elect()
 		const rescues = 5
 		for range rescues {
-			_, err := w.scheduler.Rescue(w.Context(), "till", "s0")
+			_, err := w.scheduler.BackUpAfterFullVolume(w.Context(), "till", "s0")
 			w.must(err)
 			w.pass(day)
 			_, err = w.request("s0")
@@ -330,8 +330,8 @@ func TestWorkForOneSiteListsNoOther(t *testing.T) {
 		_, err := w.request("s1")
 		w.must(err)
 		w.set(func() { w.objects["s1"] = 170 })
-		w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s1", 2))
-		w.pass(2 * lookEvery)
+		w.must(w.scheduler.BackUpBeforeChange(w.Context(), "till", "s1", 2))
+		w.pass(2 * pollInterval)
 		if got := slices.Compact(walked); !slices.Equal(got, []string{"s1"}) || w.subject().BackupStatus.Objects != 370 {
 			w.Errorf("got listings of %q and %d objects, want only s1 and 370", got, w.subject().BackupStatus.Objects)
 		}
@@ -344,7 +344,7 @@ func TestALowerKeepMakesRoomInAFullBucket(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		s := w.subject()
 		request := func() error {
-			_, _, err := w.Request(w.Context(), s, "s0", func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, "s0", to) })
+			_, _, err := w.BackUpOnRequest(w.Context(), s, "s0", func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, "s0", to) })
 			return err
 		}
 		s.Backup.Keep = new(uint32(7))

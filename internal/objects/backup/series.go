@@ -13,12 +13,12 @@ import (
 // clockSkew is how far the clocks of nodes may differ.
 const clockSkew = time.Minute
 
-// series is what a keeper knows of the backups of one cluster.
+// series is the scheduling state of one deployment's backups in one cluster.
 type series struct {
 	cluster string
-	// shelves has an element for each destination.
-	shelves []shelf
-	// firstDeadline is when the series is overdue while a destination has no backup of it.
+	// summaries has one element for each destination, in the order of Archive.Destinations.
+	summaries []listingSummary
+	// firstDeadline is when the cluster's backup becomes overdue at a destination that has no backup of it yet.
 	firstDeadline time.Time
 
 	running bool
@@ -27,31 +27,36 @@ type series struct {
 	// failures counts the failed attempts since the last success, and failure is the last one's cause.
 	failures int
 	failure  error
-	// toDecide is the unit's EmptiedAt if only a new backup can decide that, or 0. triedFor is its value at the last success.
+	// toDecide is the unit's EmptiedAt if a new backup is needed to check the empty volume for lost data, and 0
+	// otherwise. triedFor is the value of toDecide for which an attempt last succeeded.
 	toDecide, triedFor int64
 }
 
-// shelf sums up the backups of a series at one destination. The zero value has not been listed.
-type shelf struct {
+// listingSummary summarizes the backups of one cluster at one destination. The zero value means that the destination
+// has not been listed yet.
+type listingSummary struct {
 	// listed is when the listing began.
 	listed time.Time
-	// newest is empty if the deployment has no backup there. scheduled is the time of its newest scheduled one.
+	// newest is the deployment's newest backup at the destination, or empty if there is none. scheduled is the time of
+	// the newest scheduled backup.
 	newest    model.ObjectBackup
 	scheduled time.Time
-	// notBefore delays the first backup.
+	// notBefore is the earliest time for the first backup. It is set if an earlier deployment with the same key has
+	// left backups.
 	notBefore time.Time
-	// pinned is the id of the newest pinned backup after the last loss, or "".
+	// pinned is the id of the newest pinned backup that is newer than the last recorded data loss, or "".
 	pinned string
-	// volume is volumeMark.id of newest. isOpen says that of each loss, by its id.
+	// volume identifies the volume that newest was taken from (volumeMark.id). isOpen maps the id of each backup that
+	// is marked as a data loss to whether the loss is still open.
 	volume string
 	isOpen map[string]bool
-	// found is the listing. It is dropped when the keeper has compared it with the previous shelf.
+	// found lists the backups. It is cleared once the keeper has compared it with the previous summary.
 	found []Backup
 }
 
-// shelfOf sums up backups that are sorted from old to new.
-func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
-	sum := shelf{listed: listed, found: found}
+// summarizeListing summarizes backups that are sorted from old to new.
+func summarizeListing(s *Subject, listed time.Time, found []Backup) listingSummary {
+	sum := listingSummary{listed: listed, found: found}
 	for _, b := range found {
 		if b.Loss != nil {
 			if sum.isOpen == nil {
@@ -62,15 +67,16 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 			sum.pinned = b.ID
 		}
 		switch {
-		case b.life != lifeOf(&s.Deployment):
-			// The deployment was applied again, perhaps for a restore. Until then, "latest" should not be empty.
+		case b.incarnation != incarnationOf(&s.Deployment):
+			// The backup is from an earlier deployment with the same key, which may have been recreated for a restore.
+			// Delay the first new backup, so that "latest" does not refer to an empty backup before the restore.
 			sum.notBefore = s.CreatedAt.Add(model.MinBackupInterval)
 		case b.ahead:
-			// No backup would be due until that time has come.
+			// Ignore a backup that is dated in the future. Otherwise no backup would be due until that date.
 		case b.Replaced:
-			// Its objects are no longer served.
+			// Ignore a backup of objects that a restore replaced, because those objects are no longer served.
 		case b.Merged:
-			// It says nothing about whole backups.
+			// Ignore a merged backup, because it does not show that full backups work.
 		case b.Damaged:
 			sum.scheduled = time.Time{} // a new one is due, unless a later one is there
 		case b.Requested:
@@ -88,15 +94,17 @@ func (s *Subject) interval() time.Duration { return s.EffectiveBackup().Interval
 // grace is how late a backup may be before it is overdue.
 func (s *Subject) grace() time.Duration { return s.interval() / 2 }
 
-func (f shelf) due(s *Subject, cluster string) bool {
-	// If the switch is dated in the future, no backup could follow it yet.
+func (f listingSummary) due(s *Subject, cluster string) bool {
+	// A backup is also due after a restore. If the restore is dated in the future, wait for that time, because no
+	// backup could sort after it before then.
 	restore := s.restored[cluster]
-	return f.lacksPeriod(s, cluster) || Supersedes(restore, f.newest.ID) && !time.Now().Before(restore.At)
+	return f.lacksPeriod(s, cluster) || IsSupersededByRestore(restore, f.newest.ID) && !time.Now().Before(restore.At)
 }
 
-// lacksPeriod reports whether the shelf lacks a scheduled backup from the cluster's current period. The periods of each
-// cluster begin at another time, which spreads the backups. They depend on neither the leader nor past outages.
-func (f shelf) lacksPeriod(s *Subject, cluster string) bool {
+// lacksPeriod reports whether the destination has no scheduled backup from the cluster's current backup period. Each
+// cluster's periods start at a different offset, which spreads the backups over time. The offset depends neither on the
+// leader nor on past outages.
+func (f listingSummary) lacksPeriod(s *Subject, cluster string) bool {
 	hash := sha256.Sum256([]byte(s.Key + "/" + cluster))
 	period := func(t time.Time) int64 {
 		return (t.Unix() + int64(binary.BigEndian.Uint32(hash[:]))) / int64(s.interval()/time.Second)
@@ -105,12 +113,12 @@ func (f shelf) lacksPeriod(s *Subject, cluster string) bool {
 }
 
 func (one *series) due(s *Subject) bool {
-	return slices.ContainsFunc(one.shelves, func(f shelf) bool { return f.due(s, one.cluster) })
+	return slices.ContainsFunc(one.summaries, func(f listingSummary) bool { return f.due(s, one.cluster) })
 }
 
-// deadline returns when the series is overdue at its worst destination.
+// deadline returns the earliest time at which the cluster's backup is overdue at any destination.
 func (one *series) deadline(s *Subject) (first time.Time) {
-	for _, f := range one.shelves {
+	for _, f := range one.summaries {
 		at := one.firstDeadline
 		if f.newest.ID != "" {
 			at = f.newest.CreatedAt.Add(s.interval() + s.grace())
@@ -136,5 +144,5 @@ func (one *series) needsDecision() bool { return one.toDecide != 0 && one.toDeci
 
 // newest returns the newest backup at any destination. It is empty if there is none.
 func (one *series) newest() model.ObjectBackup {
-	return slices.MaxFunc(one.shelves, func(a, b shelf) int { return strings.Compare(a.newest.ID, b.newest.ID) }).newest
+	return slices.MaxFunc(one.summaries, func(a, b listingSummary) int { return strings.Compare(a.newest.ID, b.newest.ID) }).newest
 }

@@ -11,37 +11,41 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Equal settings don't prove that nodes share a destination, because each machine may have a directory of that name.
-// Backups would then be scattered over the leaders' disks. So each node leaves a file there, and looks for those of the
-// others. That needs no call between nodes, and still holds while one of them is down.
+// Equal settings don't prove that nodes share a destination, because each machine may have its own directory with that
+// path. Backups would then be scattered over the disks of successive leaders. So each node writes a file with its id to
+// the destination, and checks for the files of the other nodes. This needs no call between nodes, and keeps working
+// while a node is down.
 
 const (
-	// nodesFolder has those files. It is beside the folder of the objects.
+	// nodesFolder holds the file that each node writes. The path is relative to the folder of the object backups.
 	nodesFolder = "../nodes"
-	// sharingLook is how often a node looks for new nodes, and for their files. The pause doubles up to
-	// longestSharingPause while one is missing.
-	sharingLook, longestSharingPause = 2 * time.Second, 30 * time.Second
-	// missesBeforeWarning gives a node that starts about half a minute to leave its file.
+	// sharingCheckInterval is how often a node checks for new nodes and their files. While a file is missing, the
+	// interval doubles up to maxSharingCheckInterval.
+	sharingCheckInterval, maxSharingCheckInterval = 2 * time.Second, 30 * time.Second
+	// missesBeforeWarning is how many checks may miss a node's file before a warning is logged. This gives a starting
+	// node about half a minute to write its file.
 	missesBeforeWarning = 4
 )
 
-// Sharing finds out whether all nodes see the same destination. It is safe for concurrent use.
-type Sharing struct {
+// SharedDestinationCheck finds out whether all nodes see the same destination. It is safe for concurrent use.
+type SharedDestinationCheck struct {
 	Archive *Archive
 	// Nodes returns the id of this node, and those of the others. It must not block.
 	Nodes func() (own string, others []string)
-	// Shared is called when Trouble has ended.
-	Shared func(context.Context)
+	// OnShared is called when all nodes have been seen at the destination, after some were missing.
+	OnShared func(context.Context)
 
-	// mu guards seen, which has the ids at the destination. It is replaced, never changed.
+	// mu guards seen, which lists the ids of the nodes whose files are at the destination. The slice is replaced, never
+	// modified.
 	mu   sync.Mutex
 	seen []string
 }
 
-// Trouble implements dispatch.Deps.DestinationTrouble.
-func (s *Sharing) Trouble() string {
+// ProblemReason returns the reason why the default backups cannot begin: there is no destination, or not all nodes were
+// seen there. Otherwise it returns "". The dispatcher calls it.
+func (s *SharedDestinationCheck) ProblemReason() string {
 	switch {
-	case s.Archive.Configured() != nil:
+	case s.Archive.CheckConfigured() != nil:
 		return model.ReasonNoBackupDestination
 	case len(s.missing()) > 0:
 		return model.ReasonDestinationNotShared
@@ -50,20 +54,20 @@ func (s *Sharing) Trouble() string {
 }
 
 // missing returns the other nodes that were not seen at the destination.
-func (s *Sharing) missing() []string {
+func (s *SharedDestinationCheck) missing() []string {
 	_, others := s.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(others), func(id string) bool { return slices.Contains(s.seen, id) })
 }
 
-// Run keeps Trouble up to date, until ctx ends. A node that is alone writes nothing.
-func (s *Sharing) Run(ctx context.Context) {
-	for misses := 0; s.Archive.Configured() == nil && ctx.Err() == nil; wait.For(ctx, wait.Backoff(misses, sharingLook, longestSharingPause)) {
+// Run keeps the result of ProblemReason up to date, until ctx ends. In a single-node control plane, it writes nothing.
+func (s *SharedDestinationCheck) Run(ctx context.Context) {
+	for misses := 0; s.Archive.CheckConfigured() == nil && ctx.Err() == nil; wait.For(ctx, wait.Backoff(misses, sharingCheckInterval, maxSharingCheckInterval)) {
 		var err error
 		wasMissing := len(s.missing()) > 0
 		if wasMissing {
-			err = s.look(ctx)
+			err = s.writeAndListNodeFiles(ctx)
 		}
 		switch missing := s.missing(); {
 		case len(missing) > 0:
@@ -72,14 +76,14 @@ func (s *Sharing) Run(ctx context.Context) {
 			}
 		case wasMissing, misses > 0: // the missing node may also have left
 			misses = 0
-			s.Shared(ctx)
+			s.OnShared(ctx)
 		}
 	}
 }
 
-// look leaves this node's file, and lists the others. It takes the last destination, which gets the changes, and is
-// enough for a restore.
-func (s *Sharing) look(ctx context.Context) error {
+// writeAndListNodeFiles writes this node's file if it is missing, and records which nodes have files. It checks only
+// the last destination, because that destination receives the collected changes and is enough for a restore.
+func (s *SharedDestinationCheck) writeAndListNodeFiles(ctx context.Context) error {
 	const text = "The node with this id sees this destination.\n"
 	place := feedPlace{s.Archive, s.Archive.Destinations[len(s.Archive.Destinations)-1], nodesFolder}
 	files, err := place.List(ctx)

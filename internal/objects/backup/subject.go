@@ -18,20 +18,21 @@ import (
 type Subject struct {
 	model.Deployment
 	Units []model.UnitStatus
-	// Owner identifies its project, see OwnerOf.
+	// Owner identifies the deployment's project; see OwnerOf.
 	Owner string
 
-	// Only the leader reads the rest. keepsAll means that a new backup removes no old one.
+	// Only the leader uses the remaining fields. keepsAll means that creating a backup does not prune old backups.
 	keepsAll bool
-	// rejected has the numbers of the rejected revisions in history.
+	// history holds the deployment's revisions, and rejected lists the numbers of the rejected ones.
 	history  rollout.History
 	rejected []uint64
-	// restored has the last restore of each cluster that serves the restored objects.
+	// restored holds the last restore of each cluster, if the cluster is already serving the restored objects.
 	restored map[string]model.RestoreSwitch
 }
 
-// OwnerOf returns the name and the creation time of a project, or "" if it does not exist. So a project that
-// reuses a name does not get the backups of the earlier one. r must show all projects.
+// OwnerOf returns a string that identifies a project by its name and creation time, or "" if the project does not
+// exist. The creation time keeps a new project that reuses a name from getting the backups of the earlier project. r
+// must be able to read all projects.
 func OwnerOf(r storage.Reader, project string) (string, error) {
 	if project == "" || project == model.DefaultProject {
 		return model.DefaultProject, nil // it can't be deleted
@@ -43,7 +44,7 @@ func OwnerOf(r storage.Reader, project string) (string, error) {
 	return project + "@" + p.CreatedAt.UTC().Format("20060102T150405.000000Z"), nil
 }
 
-// keepingAll returns a copy of the subject whose backups remove no old one.
+// keepingAll returns a copy of s for which creating a backup does not prune old backups.
 func (s *Subject) keepingAll() *Subject {
 	keeping := *s
 	keeping.keepsAll = true
@@ -60,7 +61,8 @@ func (a *Archive) subject(ctx context.Context, key string) (s Subject, err error
 	return storage.Query(ctx, a.Store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (Subject, error) { return readSubject(r, key) })
 }
 
-// readSubject reads a deployment. Its key is empty if it does not exist.
+// readSubject reads a deployment with its units, revisions and restores. The result's Key is empty if the deployment
+// does not exist.
 func readSubject(r storage.Reader, key string) (s Subject, _ error) {
 	document, err := r.Get(storage.DeploymentKey(key))
 	if document == nil || err != nil {
@@ -87,7 +89,8 @@ func readSubject(r storage.Reader, key string) (s Subject, _ error) {
 	return s, err
 }
 
-// readRestored leaves out a cluster whose restore still uses its link, or whose data grid has yet to start.
+// readRestored returns the last restore of each cluster. It leaves out a cluster whose restore is still using the
+// network link, or whose data grid has not started again yet.
 func (s *Subject) readRestored(r storage.Reader) (map[string]model.RestoreSwitch, error) {
 	records, err := storage.ObjectRestores(r, s.Key, true)
 	restored := map[string]model.RestoreSwitch{}
@@ -104,11 +107,12 @@ func (s *Subject) readRestored(r storage.Reader) (map[string]model.RestoreSwitch
 	return restored, err
 }
 
-// lifeOf differs between deployments that have had the same key.
-func lifeOf(d *model.Deployment) string { return strconv.FormatInt(d.CreatedAt.UnixMicro(), 36) }
+// incarnationOf returns a string, derived from the creation time, that distinguishes deployments that have had the same
+// key.
+func incarnationOf(d *model.Deployment) string { return strconv.FormatInt(d.CreatedAt.UnixMicro(), 36) }
 
-// folder has a subfolder for each of Clusters. A restore of the control plane can bring back a deployment
-// without its project; only admins then reach its backups.
+// folder returns the deployment's backup folder, which has a subfolder for each of Clusters. A restore of the control
+// plane can bring back a deployment without its project. Owner is then empty, and only admins can reach the backups.
 func (s *Subject) folder() string { return path.Join(s.Key, cmp.Or(s.Owner, s.Project)) }
 
 func (s *Subject) folderOf(cluster string) string {
@@ -127,7 +131,7 @@ func (s *Subject) Clusters() []string {
 		switch {
 		case u.Phase == model.UnitDeleting:
 		case u.Phase != model.UnitRunning && !u.Served && (u.Volume == nil || u.Revision < 2 || u.Untried):
-			// It has no objects yet, and takes over no volume either.
+			// This unit has no objects yet, and does not take over an existing volume either.
 		case s.SiteSelection == "" && u.Volume == nil && (u.Copies || shardType == model.ShardTypeRaft) && s.Replicated().Status != model.ConditionFalse:
 			return []string{""}
 		default:
@@ -138,8 +142,9 @@ func (s *Subject) Clusters() []string {
 	return slices.Compact(clusters)
 }
 
-// scheduledClusters returns those of Clusters that the leader backs up by itself. The default leaves out a unit
-// without a guard, because reading through the data grid can stall the class.
+// scheduledClusters returns the subset of Clusters that the leader backs up on schedule. If the deployment only gets
+// the default backups, clusters without a guard are left out, because reading through the data grid's API can stall the
+// class.
 func (s *Subject) scheduledClusters() []string {
 	if !s.IsBackedUpByDefault() {
 		return s.Clusters()
@@ -153,7 +158,7 @@ func (s *Subject) scheduledClusters() []string {
 	return slices.DeleteFunc(s.Clusters(), func(cluster string) bool { return !guarded[cluster] })
 }
 
-// unguarded returns the clusters whose running units the default leaves out.
+// unguarded returns the clusters that the default backups skip because their running unit has no guard.
 func (s *Subject) unguarded() (clusters []string) {
 	for i := range s.Units {
 		if s.Units[i].NotBackedUp == model.ReasonBackupNeedsGuard {
@@ -163,7 +168,8 @@ func (s *Subject) unguarded() (clusters []string) {
 	return slices.Compact(clusters)
 }
 
-// ofCluster names one of Subject.Clusters in a message.
+// ofCluster returns " of cluster NAME" for use in a message, or "" if cluster is empty, which stands for objects that
+// all clusters share.
 func ofCluster(cluster string) string {
 	if cluster == "" {
 		return ""

@@ -15,13 +15,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// stallTimeout is how long a transfer may stand still. An upload to S3 moves in parts of 16 MiB.
+// stallTimeout is how long a transfer may make no progress. It is long because an upload to S3 shows progress only
+// after each part of 16 MiB.
 const stallTimeout = 5 * time.Minute
 
 var (
 	errStalled = errors.New("the transfer stood still for five minutes")
 	errDiffers = errors.New("the file differs from what was written")
-	errNoRoom  = model.Errorf(model.CodeDiskFull, "the backup does not fit: the disk would have less free space than the node needs (disk.alarm_percent, disk.alarm_bytes)")
+	errNoSpace = model.Errorf(model.CodeDiskFull, "the backup does not fit: the disk would have less free space than the node needs (disk.alarm_percent, disk.alarm_bytes)")
 )
 
 type writerFunc func([]byte) (int, error)
@@ -54,7 +55,7 @@ func (a *Archive) put(ctx context.Context, d Destination, folder, name string, s
 	return unlessStalled(ctx, func(ctx context.Context, moved io.Writer) error {
 		return d.in(folder).Put(ctx, name, size, func(w io.Writer) error {
 			if d.Directory != "" {
-				w = a.withinRoom(d.Directory, w)
+				w = a.withinFreeSpace(d.Directory, w)
 			}
 			_, err := io.Copy(w, io.TeeReader(content, moved))
 			return err
@@ -62,18 +63,18 @@ func (a *Archive) put(ctx context.Context, d Destination, folder, name string, s
 	})
 }
 
-// roomMargin is left for the other backups that write at the same time.
-const roomMargin = 32 << 20
+// spaceMargin is the disk space, in bytes, that a backup leaves free for other backups that write at the same time.
+const spaceMargin = 32 << 20
 
-// withinRoom returns a writer to a file in dir that fails before the disk reaches the node's alarm. It measures
-// the disk after each step.
-func (a *Archive) withinRoom(dir string, file io.Writer) io.Writer {
+// withinFreeSpace wraps the writer of a file in dir, so that writes fail before the disk gets full enough to raise the
+// node's disk alarm. It checks the free space after each MiB.
+func (a *Archive) withinFreeSpace(dir string, file io.Writer) io.Writer {
 	const step = 1 << 20
 	left := 0
 	return writerFunc(func(p []byte) (int, error) {
 		if left -= len(p); left < 0 {
-			if spare, err := a.Spare(dir); err != nil || spare < roomMargin {
-				return 0, cmp.Or(err, error(errNoRoom))
+			if spare, err := a.SpareBytes(dir); err != nil || spare < spaceMargin {
+				return 0, cmp.Or(err, error(errNoSpace))
 			}
 			left = step
 		}

@@ -8,20 +8,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// If a share is unmounted, the next backup goes to the disk below it, and succeeds. Only the absence of the last
-// one shows that.
+// If a network share is unmounted, the next backup is written to the local disk under the mount point, and succeeds.
+// The only sign of the problem is that the previous backup is missing, so this file checks for that.
 
-// shelve replaces a shelf of a series, unless a later listing has done so.
-func (k *keeper) shelve(ctx context.Context, one *series, destination int, f shelf) {
-	before := one.shelves[destination]
+// updateSummary stores f as the summary of a cluster's backups at one destination, unless the stored summary comes from
+// a later listing. It warns if the previously newest backup has vanished.
+func (k *keeper) updateSummary(ctx context.Context, one *series, destination int, f listingSummary) {
+	before := one.summaries[destination]
 	if f.listed.Before(before.listed) {
 		return
 	}
 	if last := before.newest; last.ID != "" && hasVanished(last, f.found, k.subject.Load().EffectiveBackup().Kept()) {
-		k.warnOfLoss(ctx, one.cluster, fmt.Sprintf("the last backup%s, %s, is gone from %s", ofCluster(one.cluster), last.ID, k.deps.Archive.Destinations[destination].Setting))
+		k.warnOfLoss(ctx, one.cluster, fmt.Sprintf("the last backup%s, %s, is gone from %s", ofCluster(one.cluster), last.ID, k.deps.Archive.Destinations[destination].SettingName))
 	}
 	f.found = nil
-	one.shelves[destination] = f
+	one.summaries[destination] = f
 }
 
 // hasVanished reports whether a backup is missing or empty, although retention has not removed it.
@@ -41,17 +42,18 @@ func hasVanished(last model.ObjectBackup, found []Backup, keep int) bool {
 // recorded a backup.
 func (k *keeper) compareWithRecord(ctx context.Context, destination int, found map[string][]Backup) {
 	if k.expected[destination] && len(found) == 0 {
-		k.warnOfLoss(ctx, "", "the deployment has had backups, but "+k.deps.Archive.Destinations[destination].Setting+" has none")
+		k.warnOfLoss(ctx, "", "the deployment has had backups, but "+k.deps.Archive.Destinations[destination].SettingName+" has none")
 	}
 	delete(k.expected, destination)
 }
 
-// warnOfLoss records one event, although a lost directory takes the backups of all sites with it.
+// warnOfLoss reports that a backup has vanished. It records at most one event per listEvery, because a missing
+// directory makes the backups of all sites vanish at once.
 func (k *keeper) warnOfLoss(ctx context.Context, cluster, what string) {
 	if time.Since(k.warnedAt) < listEvery {
 		return
 	}
 	k.warnedAt = time.Now()
 	k.deps.Archive.Logger.Warn("a backup of objects is gone", "deployment", k.key, "what", what)
-	k.deps.Archive.tell(ctx, k.key, cluster, model.EventWarning, model.ReasonObjectBackupVanished, what+"; was a share unmounted, or were files removed?")
+	k.deps.Archive.recordEvent(ctx, k.key, cluster, model.EventWarning, model.ReasonObjectBackupVanished, what+"; was a share unmounted, or were files removed?")
 }

@@ -100,13 +100,13 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, spool := memory.New(fsm.NewMachine()), t.TempDir()
 		w := &world{T: t, depose: func() {}, objects: map[string]int{}, made: map[string][]time.Time{}, Archive: &Archive{
-			Store: store, Logger: slog.New(slog.DiscardHandler), ProbeEvery: 3 * time.Second,
-			TempDir: func() (string, error) { return spool, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
+			Store: store, Logger: slog.New(slog.DiscardHandler), HealthCheckInterval: 3 * time.Second,
+			TempDir: func() (string, error) { return spool, nil }, SpareBytes: func(string) (int64, error) { return 1 << 30, nil },
 		}}
 		defer func() { w.depose(); _ = store.Close() }()
 		for i := range destinations {
 			dir := t.TempDir()
-			w.Destinations = append(w.Destinations, Destination{Setting: fmt.Sprint("place-", i), Directory: dir, Destination: &faultyDirectory{
+			w.Destinations = append(w.Destinations, Destination{SettingName: fmt.Sprint("place-", i), Directory: dir, Destination: &faultyDirectory{
 				destination.NewDirectory(dir), func(ctx context.Context, call, name string) error {
 					w.mu.Lock()
 					fault := w.fault
@@ -118,7 +118,7 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 				}, &w.opened,
 			}})
 		}
-		KeepApart(w.Destinations)
+		EnableProbes(w.Destinations)
 		w.apply(storage.PutPackage{Name: "p", Classes: []string{"C"}, Document: []byte(`"name":"p","classes":[{"key":"C"}]`)})
 		for i := range sites {
 			name := fmt.Sprint("s", i)
@@ -179,7 +179,7 @@ func (w *world) export(ctx context.Context, _ *model.Deployment, _ []model.UnitS
 	defer w.set(func() { w.exporting-- })
 	_, err = io.WriteString(to, strings.Repeat(site+"\n", count))
 	if count == slowCount {
-		to.Slow()
+		to.OnSlow()
 		wait.For(ctx, time.Hour)
 	}
 	wait.For(ctx, time.Minute)
@@ -190,9 +190,9 @@ func (w *world) export(ctx context.Context, _ *model.Deployment, _ []model.UnitS
 func (w *world) elect() {
 	w.depose()
 	w.scheduler = NewScheduler(Deps{
-		Archive: w.Archive, Export: w.export, Changed: w.record, Metrics: metrics.NewSet(),
-		Offline: func(site string) (is bool) { w.set(func() { is = site == w.offline }); return is },
-		Made: func(_ string, b model.ObjectBackup) {
+		Archive: w.Archive, Export: w.export, OnReportChanged: w.record, Metrics: metrics.NewSet(),
+		IsOffline: func(site string) (is bool) { w.set(func() { is = site == w.offline }); return is },
+		OnBackupStored: func(_ string, b model.ObjectBackup) {
 			w.set(func() { w.made[b.Cluster] = append(w.made[b.Cluster], b.CreatedAt) })
 		},
 	})
@@ -214,7 +214,7 @@ func (w *world) record(key string) {
 }
 
 func (w *world) request(site string) (model.ObjectBackup, error) {
-	b, _, err := w.Request(w.Context(), w.subject(), site, func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, site, to) })
+	b, _, err := w.BackUpOnRequest(w.Context(), w.subject(), site, func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, site, to) })
 	synctest.Wait()
 	return b, err
 }

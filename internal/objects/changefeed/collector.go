@@ -17,44 +17,56 @@ import (
 )
 
 const (
-	// looksPerFile is how often a collector looks for sites that have reported writes. Such a look reads only memory.
-	looksPerFile = 12
-	// pruneEvery is the time between two removals of old files, and compareEvery that between two comparisons.
+	// pollsPerFile is how many times per feed file the collector checks which sites have reported writes. The check
+	// reads only memory.
+	pollsPerFile = 12
+	// pruneEvery is the time between two removals of expired feed files. compareEvery is the time between two checks of
+	// a site's changes against its backups.
 	pruneEvery, compareEvery = time.Hour, 24 * time.Hour
-	// A read of up to mostSharedBytes goes into the minute's file. No read begins while that has mostPendingBytes.
-	mostSharedBytes, mostPendingBytes = 256 << 10, 32 << 20
-	// longestUnread is how long a site may go without a report before it is read all the same.
-	longestUnread = 2 * time.Minute
-	// behindAfter is how long an online site may lack a read before it needs attention.
+	// If one read of a site's changes has at most maxSharedBytes, it goes into the periodic file that all sites share.
+	// No new read begins while maxPendingBytes are waiting to be written to that file.
+	maxSharedBytes, maxPendingBytes = 256 << 10, 32 << 20
+	// maxUnreadTime is how long the collector waits for a site's next report before it reads the site's changes anyway.
+	maxUnreadTime = 2 * time.Minute
+	// behindAfter is how long an online site's changes may go uncollected before the site is reported as lagging.
 	behindAfter = 10 * time.Minute
-	// mostVainVisits is how often a site may go offline without a read before the same holds.
-	mostVainVisits = 3
-	// The pause after a failure doubles from one look to longestPause, and to longestRefusal without a guard.
-	longestPause, longestRefusal = 5 * time.Minute, time.Hour
+	// maxMissedReads is how many times in a row a site may disconnect before we could read its changes. After that it
+	// is reported as lagging.
+	maxMissedReads = 3
+	// The pause after a failure starts at one poll interval and doubles up to maxRetryDelay. If the site has no guard
+	// that can read changes, the pause is unsupportedRetryDelay.
+	maxRetryDelay, unsupportedRetryDelay = 5 * time.Minute, time.Hour
 )
 
-// Deps of a collector; all are required.
+// Deps holds the dependencies of a collector. All fields are required.
 type Deps struct {
+	// Key is the key of the deployment whose changes are collected.
 	Key    string
 	Logger *slog.Logger
-	// Every is Feed.Every. Subject is asked at each look, and returns nil while nothing is to be collected.
-	Every   time.Duration
-	Subject func() *Subject
-	Offline func(cluster string) bool
-	Written func(cluster, claim string) (written string, at time.Time)
-	// Reading limits the reads, and BackingUp the other steps.
-	Reading, BackingUp objects.Turns
-	// LastBackups returns the clusters that may have got a last backup of an epoch since the previous call.
-	LastBackups func() []string
-	// Decided is told when the leader knows all losses of a site, before Report is.
-	Decided func(cluster string)
-	Report  func(Status)
-	Warn    func(ctx context.Context, reason, text string)
-	// Describe returns a text for viewers. cluster may be "".
-	Describe func(err error, cluster string) string
+	// FileInterval is the time between two files of the feed. Subject is called at each poll for the deployment's
+	// current state, and returns nil while no changes are to be collected.
+	FileInterval time.Duration
+	Subject      func() *Subject
+	IsOffline    func(cluster string) bool
+	// WriteMarker returns the marker that a site last reported for a claim, and the time of that report. The marker
+	// changes whenever the data grid writes.
+	WriteMarker func(cluster, claim string) (written string, at time.Time)
+	// ReadSemaphore limits the concurrent reads of changes. BackupSemaphore limits the steps that begin and finalize
+	// epochs, which work with backups.
+	ReadSemaphore, BackupSemaphore objects.Semaphore
+	// ClustersWithFinalBackup returns the clusters that may have got the final backup of an epoch since the previous
+	// call.
+	ClustersWithFinalBackup func() []string
+	// OnLossCheckDone is called when all ended epochs of a site have been checked for lost data. It is called before
+	// ReportStatus reports that result.
+	OnLossCheckDone func(cluster string)
+	ReportStatus    func(Status)
+	Warn            func(ctx context.Context, reason, text string)
+	// DescribeError returns a description of err that is safe to show to users with the viewer role. cluster may be "".
+	DescribeError func(err error, cluster string) string
 }
 
-// Subject is a deployment at one look.
+// Subject is a snapshot of the deployment whose changes are collected. The collector gets a new one at each poll.
 type Subject struct {
 	Feed Feed
 	// Clusters has the sorted sites that have objects.
@@ -63,71 +75,81 @@ type Subject struct {
 	// KeptFrom is the start of the oldest day whose changes must stay.
 	KeptFrom time.Time
 	Backups  Backups
-	// IsOptional means that nobody has asked for the changes, so a site whose guard can't give them is not behind.
+	// IsOptional means that changes are collected by default, and not at a user's request. A site whose guard can't
+	// read changes is then not reported as lagging.
 	IsOptional bool
 }
 
-// Backups does the work that needs the guards or the backups of a Subject.
+// Backups does the work for which the collector needs the deployment's guards or backups. Package backup implements it.
 type Backups interface {
-	Ask(ctx context.Context, cluster string, read *objects.ChangeRead) error
-	// Begin starts an epoch, and Tidy does the work that follows the end of one.
-	Begin(context.Context, *Step) error
-	Tidy(context.Context, *Step) error
-	// Expire removes the days before KeptFrom. Compare checks the changes of a site against its backups.
+	ReadChanges(ctx context.Context, cluster string, read *objects.ChangeRead) error
+	// BeginEpoch starts a new epoch (one unbroken write history of a site's volume) with a full backup. FinalizeEpochs
+	// does the work after an epoch has ended: it checks for lost data, and saves the epoch's last writes.
+	BeginEpoch(context.Context, *Step) error
+	FinalizeEpochs(context.Context, *Step) error
+	// Expire removes the days of the feed before Subject.KeptFrom. Compare checks a site's collected changes against
+	// its backups.
 	Expire(context.Context)
 	Compare(ctx context.Context, cluster string)
 }
 
-// collector writes the feed of one deployment. Only Collect uses its fields, unless they say otherwise. It changes a
-// site's record together with pending, so sites.json never claims more than the files have.
+// collector writes the change feed of one deployment. Only the goroutine of Collect uses its fields, unless a field's
+// comment says otherwise. It updates a site's record together with pending, the reads that await writing, so sites.json
+// never claims more changes than the files contain.
 type collector struct {
 	deps Deps
-	// folder is that of the feed that sites and pending belong to.
+	// folder identifies the feed that sites and pending belong to.
 	folder string
 	sites  map[string]*source
-	// retired has those of sites that have left. It is replaced, never changed.
+	// retired lists the sites that no longer have a unit of the deployment. The slice is replaced, never modified.
 	retired []string
 	pending [][]byte
 	size    int
-	// fileAt is the time of the next file. unwritten is why the last one has failed, or nil.
+	// fileAt, pruneAt and compareAt are when the next feed file, removal of old files, and check against backups are
+	// due. unwritten is the error of the last attempt to write a file, or nil.
 	fileAt, pruneAt, compareAt time.Time
 	unwritten                  error
 	writing                    bool
-	// done gets what is to be done here when some work has ended.
+	// done receives the functions that background work hands back, to be run on the collector's goroutine.
 	done chan func()
 	work sync.WaitGroup
 }
 
-// source is a site of the feed.
+// source is the collector's state for one site.
 type source struct {
 	SiteRecord
-	// written and volumeID are from the guard's report before the last read, and readAt is when that read began.
+	// written (the write marker) and volumeID come from the report that the guard sent before the last read of changes.
+	// readAt is when that read began.
 	written, volumeID string
 	readAt            time.Time
-	grid              objects.KnownGrid
-	// awaitsFile means that the next step needs the files to have all reads.
+	grid              objects.CachedGrid
+	// busy is true while a step runs for the site. awaitsFile means that the next step must wait until all pending
+	// reads are stored in the feed's files.
 	busy, awaitsFile bool
-	// tidyAt is the time for Backups.Tidy, or zero. Its failures have their own pause, so that they hold up no read.
-	tidyAt               time.Time
+	// finalizeAt is when to call Backups.FinalizeEpochs, or zero. That call has its own retry delay, so that its
+	// failures do not delay reads of changes.
+	finalizeAt           time.Time
 	failures             int
 	retryAt, onlineSince time.Time
-	// savedAt is how far the stored files reach, or when the collector met a site of which they have nothing.
+	// savedAt is the time up to which the site's changes are stored. If none are stored yet, it is when the collector
+	// first saw the site.
 	savedAt time.Time
-	// vainVisits counts how often the site has gone offline since savedAt has last moved.
-	vainVisits int
-	isOnline   bool
-	// seenWith is the data grid that the unit's record named at the last look. isRefused means that it lacks a guard for changes.
+	// missedReads counts how often the site has gone offline since savedAt last advanced.
+	missedReads int
+	isOnline    bool
+	// seenWith identifies the unit, data grid process and volume that the unit record named at the last poll. isRefused
+	// means that this data grid has no guard that can read changes.
 	seenWith  string
 	isRefused bool
 }
 
-func (c *collector) lookEvery() time.Duration { return c.deps.Every / looksPerFile }
+func (c *collector) pollInterval() time.Duration { return c.deps.FileInterval / pollsPerFile }
 
 // Collect writes the feed of a deployment until ctx ends.
 func Collect(ctx context.Context, deps Deps) {
 	c := &collector{deps: deps, done: make(chan func())}
 	defer c.work.Wait()
-	tick := time.NewTicker(c.lookEvery())
+	tick := time.NewTicker(c.pollInterval())
 	defer tick.Stop()
 	for {
 		select {
@@ -136,13 +158,14 @@ func Collect(ctx context.Context, deps Deps) {
 		case finish := <-c.done:
 			finish()
 		case <-tick.C:
-			c.look(ctx)
+			c.poll(ctx)
 		}
 	}
 }
 
-// aside runs work, and then what that returns, in the collector's own goroutine.
-func (c *collector) aside(ctx context.Context, work func() (finish func())) {
+// runInBackground runs work in a new goroutine. The function that work returns then runs on the collector's own
+// goroutine.
+func (c *collector) runInBackground(ctx context.Context, work func() (finish func())) {
 	c.work.Go(func() {
 		finish := work()
 		select {
@@ -152,10 +175,10 @@ func (c *collector) aside(ctx context.Context, work func() (finish func())) {
 	})
 }
 
-func (c *collector) look(ctx context.Context) {
+func (c *collector) poll(ctx context.Context) {
 	s := c.deps.Subject()
 	if s == nil {
-		c.judgeLag(&Subject{})
+		c.reportStatus(&Subject{})
 		return
 	}
 	if c.folder != s.Feed.Folder && !c.writing { // a project move begins another feed
@@ -176,10 +199,11 @@ func (c *collector) look(ctx context.Context) {
 	if c.unwritten == nil {
 		c.startSteps(ctx, s)
 	}
-	c.judgeLag(s)
+	c.reportStatus(s)
 }
 
-// noteSites gives each site a record as soon as it may sell, and notes when it has left.
+// noteSites creates a record for each site as soon as its unit may serve calls, and records when a site no longer has a
+// unit.
 func (c *collector) noteSites(s *Subject) {
 	now := time.Now().UTC().Truncate(time.Second)
 	for _, cluster := range s.Clusters {
@@ -206,19 +230,20 @@ func (c *collector) noteSites(s *Subject) {
 	}
 }
 
-// errUnread is in collector.unwritten until the collector knows where to go on.
+// errUnread is the value of collector.unwritten until sites.json has been read, which tells the collector where to
+// continue.
 var errUnread = errors.New("the feed is not read yet")
 
 func (c *collector) loadIndex(ctx context.Context, f Feed) {
 	c.writing = true
-	c.aside(ctx, func() func() {
+	c.runInBackground(ctx, func() func() {
 		index, err := f.ReadIndex(ctx)
 		if err != nil {
 			c.deps.Logger.Warn("cannot read how far the changes reach", "deployment", c.deps.Key, "err", err)
 		}
 		return func() {
-			c.writing, c.fileAt = false, time.Now().Add(f.Every)
-			c.pruneAt, c.compareAt = time.Now().Add(longestPause), time.Now().Add(pruneEvery)
+			c.writing, c.fileAt = false, time.Now().Add(f.FileInterval)
+			c.pruneAt, c.compareAt = time.Now().Add(maxRetryDelay), time.Now().Add(pruneEvery)
 			if err != nil && !errors.Is(err, errDamagedIndex) { // then each site begins a new epoch
 				c.unwritten = errors.Join(err, errUnread)
 				return
@@ -226,15 +251,16 @@ func (c *collector) loadIndex(ctx context.Context, f Feed) {
 			c.unwritten = nil
 			for cluster, record := range index.Sites {
 				c.sites[cluster] = &source{SiteRecord: record, savedAt: cmp.Or(record.CompleteUntil, time.Now())}
-				if slices.ContainsFunc(record.Ended, EndedEpoch.mayNeedTidying) {
-					c.sites[cluster].tidyAt = time.Now()
+				if slices.ContainsFunc(record.EndedEpochs, EndedEpoch.mayNeedFinalizing) {
+					c.sites[cluster].finalizeAt = time.Now()
 				}
 			}
 		}
 	})
 }
 
-// writeFile stores the pending reads, and then the records as they were with those reads.
+// writeFile stores the pending reads in a new feed file. It then writes sites.json with the site records as they were
+// after exactly those reads.
 func (c *collector) writeFile(ctx context.Context, f Feed) {
 	index, reads := Index{feedFormat, map[string]SiteRecord{}}, c.pending
 	var waiting []*source
@@ -245,9 +271,9 @@ func (c *collector) writeFile(ctx context.Context, f Feed) {
 		}
 	}
 	text, _ := json.Marshal(index) // it always encodes
-	c.writing, c.fileAt = true, time.Now().Add(f.Every-c.lookEvery()/2)
+	c.writing, c.fileAt = true, time.Now().Add(f.FileInterval-c.pollInterval()/2)
 	hasWorked := c.unwritten == nil
-	c.aside(ctx, func() func() {
+	c.runInBackground(ctx, func() func() {
 		var err error
 		if len(reads) > 0 {
 			err = f.putFile(ctx, "", func(w io.Writer) error {
@@ -257,19 +283,19 @@ func (c *collector) writeFile(ctx context.Context, f Feed) {
 		}
 		hasFile := err == nil
 		if hasFile {
-			err = f.Place.Put(ctx, indexName, append(text, '\n'))
+			err = f.Storage.Put(ctx, indexName, append(text, '\n'))
 		}
 		if err != nil && ctx.Err() == nil {
 			c.deps.Logger.Warn("cannot store changes, will retry", "deployment", c.deps.Key, "err", err)
 			if hasFile && hasWorked {
-				c.deps.Warn(ctx, model.ReasonChangesStopped, "the sites keep their changes until "+indexName+" can be replaced: "+c.deps.Describe(err, ""))
+				c.deps.Warn(ctx, model.ReasonChangesStopped, "the sites keep their changes until "+indexName+" can be replaced: "+c.deps.DescribeError(err, ""))
 			}
 		}
 		return func() {
 			c.writing, c.unwritten = false, err
 			for cluster, record := range index.Sites {
 				if site := c.sites[cluster]; err == nil && !record.CompleteUntil.IsZero() && !record.CompleteUntil.Equal(site.savedAt) {
-					site.savedAt, site.vainVisits = record.CompleteUntil, 0
+					site.savedAt, site.missedReads = record.CompleteUntil, 0
 				}
 			}
 			for i := 0; hasFile && i < len(reads); i++ {
@@ -282,12 +308,12 @@ func (c *collector) writeFile(ctx context.Context, f Feed) {
 	})
 }
 
-// prune forgets old epochs, and has the days of the feed removed that have expired.
+// prune forgets old epochs, and starts the removal of the feed's expired days.
 func (c *collector) prune(ctx context.Context, s *Subject) {
 	for _, site := range c.sites {
 		if !site.busy {
-			site.Ended = slices.DeleteFunc(site.Ended, func(e EndedEpoch) bool {
-				return !e.Unsaved && e.CompleteUntil.Before(s.KeptFrom) && e.GapUntil.Before(s.KeptFrom)
+			site.EndedEpochs = slices.DeleteFunc(site.EndedEpochs, func(e EndedEpoch) bool {
+				return !e.NeedsLossCheck && e.CompleteUntil.Before(s.KeptFrom) && e.GapUntil.Before(s.KeptFrom)
 			})
 		}
 	}

@@ -18,16 +18,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The feed of a deployment is the folder changes/DEPLOYMENT/PROJECT@CREATED of one destination:
+// The change feed of a deployment is the folder changes/DEPLOYMENT/PROJECT@CREATED of one destination:
 //
-//	DAY/ID.jsonl.gz               the reads of all sites in about a minute
-//	DAY/ID@CLUSTER.jsonl.gz       one large read
+//	DAY/ID.jsonl.gz               the changes that were read from all sites in about a minute
+//	DAY/ID@CLUSTER.jsonl.gz       one large read of a site's changes
 //	DAY/ID@CLUSTER@whole.jsonl.gz the objects of a backup, at the start or the end of an epoch
-//	sites.json                    how far the files reach, written after them
+//	sites.json                    how far each site's changes are stored; written after the files above
 //
-// DAY and ID have the time of the writing. A read is never split, so a missing file leaves a hole in a site's numbers.
-// Every later release must read this layout. The format stands in sites.json, and in the name in each gzip header.
-// DuckDB refuses a header with a comment.
+// DAY and ID give the time at which the file was written. One read is never split over files, so a missing file
+// leaves a detectable gap in a site's sequence numbers. Every later release must read this layout. The format version
+// is recorded in sites.json, and in the name field of each gzip header. The header's comment field can't be used,
+// because DuckDB rejects a header with a comment.
 const (
 	feedFormat  = 1
 	feedName    = "oprc-pm-changes-1.jsonl"
@@ -41,51 +42,55 @@ var feedFilePattern = regexp.MustCompile(`^(\d{8}T\d{6}Z)-[0-9a-f]{8}(?:@([^@/]+
 // clockSkew is how far the clocks of nodes usually differ at most.
 const clockSkew = time.Minute
 
-// Place is the folder of a feed at one destination, and the node's disk for what is on its way. Users may see its errors.
-type Place interface {
-	// List returns the files of the folder itself, Folders its subfolders, and Walk the files of one of those.
+// Storage gives access to the folder of a feed at one destination, and to temporary files on the node's disk. Its
+// errors must be safe to show to users.
+type Storage interface {
+	// List returns the files directly in the feed's folder, Folders returns its subfolders, and Walk returns the files
+	// in one subfolder.
 	List(ctx context.Context) ([]destination.File, error)
 	Folders(ctx context.Context) ([]string, error)
 	Walk(ctx context.Context, folder string) ([]destination.File, error)
 	Read(ctx context.Context, name string, to io.Writer) error
 	Put(ctx context.Context, name string, text []byte) error
-	// PutPacked compresses a text, with a name in the header, and reads the file back.
-	PutPacked(ctx context.Context, name, header string, write func(io.Writer) error) error
+	// PutCompressed stores what write writes as a gzip file, with header as the name in the gzip header. It verifies
+	// the file by reading it back.
+	PutCompressed(ctx context.Context, name, header string, write func(io.Writer) error) error
 	Remove(ctx context.Context, name string) error
-	// Spool passes a text to use, through a file on the node.
+	// Spool calls write to fill a temporary file on the node, and then calls use to read that file.
 	Spool(write func(io.Writer) error, use func(*io.SectionReader) error) error
-	// Scratch returns a file on the node, and how large that may become.
-	Scratch() (_ *os.File, room int64, _ error)
+	// CreateTempFile returns a new temporary file on the node, and the size in bytes to which the file may grow.
+	CreateTempFile() (_ *os.File, room int64, _ error)
 }
 
-// Feed is that of one deployment. Folder identifies it.
+// Feed is the stored changes of one deployment. Folder identifies the feed.
 type Feed struct {
-	Place  Place
-	Folder string
-	// Every is the time between two files.
-	Every time.Duration
+	Storage Storage
+	Folder  string
+	// FileInterval is the time between two files of the feed.
+	FileInterval time.Duration
 }
 
-// putFile stores the lines that write writes. suffix follows the id.
+// putFile stores the lines that write produces as a new feed file. suffix is appended to the id in the file's name.
 func (f Feed) putFile(ctx context.Context, suffix string, write func(io.Writer) error) error {
 	now := time.Now().UTC()
 	id := fmt.Sprintf("%s-%03x%05x", now.Format(nameTime), now.Nanosecond()/1e6, rand.N(1<<20)) //nolint:gosec // no secret
-	return f.Place.PutPacked(ctx, path.Join(now.Format(time.DateOnly), id+suffix+destination.ExportSuffix), feedName, write)
+	return f.Storage.PutCompressed(ctx, path.Join(now.Format(time.DateOnly), id+suffix+destination.ExportSuffix), feedName, write)
 }
 
-// PutWhole adds the objects that each passes on, with the numbers of a position that they have reached.
-func (f Feed) PutWhole(ctx context.Context, site string, at objects.Position, each func(visit func(model.Object) error) error) error {
+// PutFullBackup adds all objects of a backup to the feed, in a file of their own. each iterates over the objects. Their
+// lines get the sequence numbers of at, a position that the backup has reached.
+func (f Feed) PutFullBackup(ctx context.Context, site string, at objects.Position, each func(visit func(model.Object) error) error) error {
 	now := time.Now()
 	return f.putFile(ctx, "@"+site+wholeSuffix, func(w io.Writer) error {
 		return each(func(o model.Object) error {
-			return writeLine(w, site, at.Epoch, objects.Change{Object: o, UpTo: at.Shards[objects.ShardKey(o.Collection, o.Partition)], At: now}, true)
+			return writeLine(w, site, at.Epoch, objects.Change{Object: o, UpToSequence: at.Shards[objects.ShardKey(o.Collection, o.Partition)], ReadAt: now}, true)
 		})
 	})
 }
 
-// Days returns the folders of the feed, the oldest first.
+// Days returns the names of the feed's per-day folders, oldest first.
 func (f Feed) Days(ctx context.Context) ([]string, error) {
-	days, err := f.Place.Folders(ctx)
+	days, err := f.Storage.Folders(ctx)
 	slices.Sort(days)
 	return slices.DeleteFunc(days, func(day string) bool {
 		_, err := time.Parse(time.DateOnly, day)
@@ -93,19 +98,20 @@ func (f Feed) Days(ctx context.Context) ([]string, error) {
 	}), err
 }
 
-// RemoveDay removes one of Days.
+// RemoveDay removes a per-day folder, as returned by Days, with its files.
 func (f Feed) RemoveDay(ctx context.Context, day string) error {
-	files, err := f.Place.Walk(ctx, day)
+	files, err := f.Storage.Walk(ctx, day)
 	for i := 0; err == nil && i < len(files); i++ {
-		err = f.Place.Remove(ctx, path.Join(day, files[i].Name))
+		err = f.Storage.Remove(ctx, path.Join(day, files[i].Name))
 	}
 	if err == nil {
-		_ = f.Place.Remove(ctx, day) // S3 has no folders
+		_ = f.Storage.Remove(ctx, day) // S3 has no folders
 	}
 	return err
 }
 
-// filesSince returns the files that may have reads of a site from a time on, relative to the feed's folder.
+// filesSince returns the names of the files that may contain changes read from a site at or after since. The names are
+// relative to the feed's folder.
 func (f Feed) filesSince(ctx context.Context, site string, since time.Time) (names []string, _ error) {
 	since = since.Add(-clockSkew).UTC()
 	days, err := f.Days(ctx)
@@ -114,7 +120,7 @@ func (f Feed) filesSince(ctx context.Context, site string, since time.Time) (nam
 			continue
 		}
 		var files []destination.File
-		files, err = f.Place.Walk(ctx, day)
+		files, err = f.Storage.Walk(ctx, day)
 		for _, file := range files {
 			m := feedFilePattern.FindStringSubmatch(file.Name)
 			if m != nil && m[1] >= since.Format(nameTime) && cmp.Or(m[2], site) == site && m[3] == "" {
@@ -126,5 +132,5 @@ func (f Feed) filesSince(ctx context.Context, site string, since time.Time) (nam
 	return names, err
 }
 
-// isShared reports whether a file has the small reads of all sites.
+// isShared reports whether a file is one of the periodic files that hold the small reads of all sites.
 func isShared(name string) bool { return !strings.Contains(name, "@") }

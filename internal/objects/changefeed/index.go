@@ -12,68 +12,74 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Index is the content of sites.json.
+// Index is the content of sites.json, which records how far each site's changes are stored.
 type Index struct {
 	Format int                   `json:"format"`
 	Sites  map[string]SiteRecord `json:"sites"`
 }
 
-// SiteRecord is what the feed has of one site. The epoch is empty until one has begun.
+// SiteRecord records how far the feed has one site's changes. Its Epoch is empty while no epoch (one unbroken write
+// history of the site's volume) is in progress.
 type SiteRecord struct {
 	EpochRecord
-	// NotCollected says why the last attempt has failed.
-	NotCollected string `json:"not_collected,omitempty"`
-	// Since is set if the site had no objects before that time. LeftAt is set while it has no unit.
+	// LastError says why the last attempt to collect the site's changes failed. It is empty after a success.
+	LastError string `json:"not_collected,omitempty"`
+	// Since, if set, is a time before which the site had no objects. LeftAt is when the deployment's unit left the
+	// site, and is zero while the site has a unit.
 	Since  time.Time `json:"since,omitzero"`
 	LeftAt time.Time `json:"left_at,omitzero"`
-	// Ended has the earlier epochs, the oldest first.
-	Ended []EndedEpoch `json:"ended,omitempty"`
+	// EndedEpochs has the earlier epochs, the oldest first.
+	EndedEpochs []EndedEpoch `json:"ended,omitempty"`
 }
 
-// EpochRecord is how far the feed has one epoch.
+// EpochRecord records up to which position and time the feed has the changes of one epoch.
 type EpochRecord struct {
 	objects.Position
 	// CompleteUntil is a time before which the feed has every write of the epoch.
 	CompleteUntil time.Time `json:"complete_until,omitzero"`
 }
 
-// EndedEpoch is an epoch that its volume no longer continues.
+// EndedEpoch is the record of an epoch that has ended, because the site's volume was replaced or rolled back.
 type EndedEpoch struct {
 	EpochRecord
-	// GapUntil is when the next epoch began, or until then when the end was noticed. Writes between the two times may
-	// be missing. It is zero after a last read.
+	// GapUntil ends the period, starting at CompleteUntil, from which writes may be missing. It is when the next epoch
+	// began or, until one begins, when the end was noticed. It is zero once a final backup has supplied the epoch's
+	// last writes.
 	GapUntil time.Time `json:"gap_until,omitzero"`
-	// Unsaved means that the leader has yet to decide whether the epoch has left a loss.
-	Unsaved bool `json:"unsaved,omitempty"`
+	// NeedsLossCheck means that the leader has not yet checked whether data was lost when the epoch ended.
+	NeedsLossCheck bool `json:"unsaved,omitempty"`
 }
 
-// IsUndecided reports whether the leader has yet to decide if an epoch has left a loss.
-func (r SiteRecord) IsUndecided() bool {
-	return slices.ContainsFunc(r.Ended, func(e EndedEpoch) bool { return e.Unsaved })
+// HasPendingLossCheck reports whether the leader still has to check one of the site's ended epochs for lost data.
+func (r SiteRecord) HasPendingLossCheck() bool {
+	return slices.ContainsFunc(r.EndedEpochs, func(e EndedEpoch) bool { return e.NeedsLossCheck })
 }
 
-// Find returns the record of the present epoch or an earlier one.
+// Find returns the record of the epoch with the given id, which may be the current epoch or an ended one.
 func (r SiteRecord) Find(id string) (_ EpochRecord, isKnown bool) {
-	if at := slices.IndexFunc(r.Ended, func(e EndedEpoch) bool { return e.Epoch == id }); at >= 0 {
-		return r.Ended[at].EpochRecord, true
+	if at := slices.IndexFunc(r.EndedEpochs, func(e EndedEpoch) bool { return e.Epoch == id }); at >= 0 {
+		return r.EndedEpochs[at].EpochRecord, true
 	}
 	return r.EpochRecord, id != "" && r.Epoch == id
 }
 
 var errDamagedIndex = model.Errorf(model.CodeConflict, "the file sites.json of the changes is damaged")
 
-// mayNeedTidying also covers the time in which a restore may save the claim that had the epoch.
-func (e EndedEpoch) mayNeedTidying() bool { return e.Unsaved || time.Since(e.GapUntil) < 24*time.Hour }
+// mayNeedFinalizing reports whether Backups.FinalizeEpochs may have work to do for this epoch. That includes the day
+// after the epoch ended, in which a restore may still back up the epoch's volume.
+func (e EndedEpoch) mayNeedFinalizing() bool {
+	return e.NeedsLossCheck || time.Since(e.GapUntil) < 24*time.Hour
+}
 
-// ReadIndex returns an index without sites if there is none.
+// ReadIndex reads sites.json. It returns an index without sites if the file does not exist.
 func (f Feed) ReadIndex(ctx context.Context) (Index, error) {
 	index := Index{Format: feedFormat, Sites: map[string]SiteRecord{}}
-	files, err := f.Place.List(ctx)
+	files, err := f.Storage.List(ctx)
 	if err != nil || !slices.ContainsFunc(files, func(file destination.File) bool { return file.Name == indexName }) {
 		return index, err
 	}
 	var text bytes.Buffer
-	if err := f.Place.Read(ctx, indexName, &text); err != nil {
+	if err := f.Storage.Read(ctx, indexName, &text); err != nil {
 		return index, err
 	}
 	var stored Index

@@ -8,17 +8,18 @@ import (
 
 // Status is what a collector knows of its sites.
 type Status struct {
-	// Saved is how far the stored files reach, or when the collector met a site of which they have nothing.
-	Saved map[string]time.Time
-	// Behind says why sites need attention.
-	Behind map[string]string
-	// Decided has the volume that was read last, or "" if it is not known yet whether that follows a loss. It lacks the
-	// sites whose changes can't be collected.
-	Decided map[string]string
+	// SavedUntil maps each site to the time up to which its changes are stored. If none are stored yet, the time is
+	// when the collector first saw the site.
+	SavedUntil map[string]time.Time
+	// LagReasons maps each lagging site to a message that says why its changes are not collected.
+	LagReasons map[string]string
+	// LossCheckedVolumes maps each site to the id of the volume that was read last. The id is "" while it is unknown
+	// whether data was lost before that volume. Sites whose changes can't be collected have no entry.
+	LossCheckedVolumes map[string]string
 }
 
-// judgeLag passes on how far each site is saved and decided, and which online sites are behind.
-func (c *collector) judgeLag(s *Subject) {
+// reportStatus computes the Status of all sites, including which sites are lagging, and passes it to Deps.ReportStatus.
+func (c *collector) reportStatus(s *Subject) {
 	saved, behind := map[string]time.Time{}, map[string]string{}
 	decided := make(map[string]string, len(c.sites))
 	for cluster, site := range c.sites {
@@ -27,31 +28,32 @@ func (c *collector) judgeLag(s *Subject) {
 		}
 		_, runs := slices.BinarySearch(s.Clusters, cluster)
 		runs = runs && !(s.IsOptional && site.isRefused)
-		site.noteLink(runs, cluster == "" || !c.deps.Offline(cluster))
+		site.noteLink(runs, cluster == "" || !c.deps.IsOffline(cluster))
 		if runs {
 			saved[cluster] = site.savedAt
 		}
-		why := site.NotCollected
+		why := site.LastError
 		if c.unwritten != nil {
-			why = c.deps.Describe(c.unwritten, "")
+			why = c.deps.DescribeError(c.unwritten, "")
 		}
 		switch {
 		case time.Since(site.savedAt) < behindAfter:
 		case time.Since(site.onlineSince) >= behindAfter:
 			behind[cluster] = "its changes are not collected: " + cmp.Or(why, "the transfer takes long, or waits for its turn")
-		case site.vainVisits >= mostVainVisits:
+		case site.missedReads >= maxMissedReads:
 			behind[cluster] = "its changes are not collected: it is online only for moments"
 		}
 	}
-	c.deps.Report(Status{saved, behind, decided})
+	c.deps.ReportStatus(Status{saved, behind, decided})
 }
 
-// noteLink notes whether the class runs at the site, and whether that answers.
+// noteLink records whether the class runs at the site and whether the site is online, and counts the site's
+// disconnections.
 func (site *source) noteLink(runs, isOnline bool) {
 	if !runs {
-		site.vainVisits = 0
+		site.missedReads = 0
 	} else if site.isOnline && !isOnline {
-		site.vainVisits++
+		site.missedReads++
 	}
 	site.isOnline = runs && isOnline
 	if !site.isOnline || site.onlineSince.IsZero() {
@@ -59,9 +61,10 @@ func (site *source) noteLink(runs, isOnline bool) {
 	}
 }
 
-// decidedVolume returns the volume that was read last, or "" if it is not known yet whether that follows a loss.
+// decidedVolume returns the id of the volume that was read last, or "" while it is unknown whether data was lost before
+// that volume.
 func (site *source) decidedVolume() string {
-	if site.Epoch == "" || site.IsUndecided() {
+	if site.Epoch == "" || site.HasPendingLossCheck() {
 		return ""
 	}
 	return site.volumeID

@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lineHead has the members that precede those of the object, in this order.
+// lineHead holds the JSON members that precede the object's own members in each line of a feed file, in this order.
 type lineHead struct {
 	Site    string    `json:"site"`
 	Time    time.Time `json:"time"`
@@ -29,10 +29,11 @@ type lineHead struct {
 	Deleted bool      `json:"deleted"`
 }
 
-// writeLine rounds the time up, so that a restore to a time has no later write.
+// writeLine writes one change as a line of a feed file. It rounds the time up to a second, so that a point-in-time
+// restore never includes a later write.
 func writeLine(w io.Writer, site, epoch string, c objects.Change, isWhole bool) error {
-	at := c.At.UTC().Add(time.Second - 1).Truncate(time.Second)
-	line, _ := json.Marshal(lineHead{site, at, c.Since.UTC(), epoch, c.After, c.UpTo, isWhole, c.Deleted}) // it always encodes
+	at := c.ReadAt.UTC().Add(time.Second - 1).Truncate(time.Second)
+	line, _ := json.Marshal(lineHead{site, at, c.PreviousReadAt.UTC(), epoch, c.AfterSequence, c.UpToSequence, isWhole, c.Deleted}) // it always encodes
 	headEnd := len(line) - 1
 	line = c.AppendJSON(line[:headEnd])
 	line[headEnd] = ','
@@ -46,7 +47,7 @@ func parseLine(line []byte) (head lineHead, c objects.Change, _ error) {
 	if err := json.Unmarshal(slices.Concat(before, []byte("}")), &head); err != nil {
 		return head, c, err
 	}
-	c = objects.Change{Deleted: head.Deleted, After: head.After, UpTo: head.UpTo, At: head.Time, Since: head.Since}
+	c = objects.Change{Deleted: head.Deleted, AfterSequence: head.After, UpToSequence: head.UpTo, ReadAt: head.Time, PreviousReadAt: head.Since}
 	return head, c, c.UnmarshalJSON(slices.Concat([]byte(`{"id":`), object))
 }
 
@@ -55,9 +56,9 @@ var errDamagedFile = errors.New("damaged")
 
 // eachLine passes each line of a file to visit, with its site.
 func (f Feed) eachLine(ctx context.Context, name string, visit func(site string, line []byte) error) error {
-	// The copy tells a failing destination from a damaged file.
-	download := func(w io.Writer) error { return f.Place.Read(ctx, name, w) }
-	return f.Place.Spool(download, func(file *io.SectionReader) error { return scanLines(file, visit) })
+	// Download the file first, so that a failing destination can be told from a damaged file.
+	download := func(w io.Writer) error { return f.Storage.Read(ctx, name, w) }
+	return f.Storage.Spool(download, func(file *io.SectionReader) error { return scanLines(file, visit) })
 }
 
 func scanLines(file io.Reader, visit func(site string, line []byte) error) error {
@@ -80,8 +81,9 @@ func scanLines(file io.Reader, visit func(site string, line []byte) error) error
 	return nil
 }
 
-// readChanges returns the changes of a site's epoch in a file. Of a read after until, it keeps only the numbers, unless until
-// is zero. shared may be nil.
+// readChanges returns the changes in a feed file that belong to the given site and epoch. If until is not zero, it
+// keeps only the shard and the sequence numbers of changes read after until, and drops their objects. shared is a cache
+// of unpacked files, and may be nil.
 func (f Feed) readChanges(ctx context.Context, shared *split, name, site, epoch string, until time.Time) (changes []objects.Change, _ error) {
 	size := 0
 	add := func(of string, line []byte) error {
@@ -95,14 +97,14 @@ func (f Feed) readChanges(ctx context.Context, shared *split, name, site, epoch 
 		if head.Epoch != epoch {
 			return nil
 		}
-		if !until.IsZero() && change.At.After(until) {
+		if !until.IsZero() && change.ReadAt.After(until) {
 			change.Object = model.Object{Collection: change.Collection, Partition: change.Partition}
 			if len(changes) > 0 && isSameRead(changes[len(changes)-1], change) {
 				return nil
 			}
 		}
 		changes, size = append(changes, change), size+change.Size()
-		if size > mostMergedBytes {
+		if size > maxMergedBytes {
 			return errTooManyChanges
 		}
 		return nil
@@ -120,5 +122,5 @@ func (f Feed) readChanges(ctx context.Context, shared *split, name, site, epoch 
 }
 
 func isSameRead(a, b objects.Change) bool {
-	return a.Collection == b.Collection && a.Partition == b.Partition && a.After == b.After && a.UpTo == b.UpTo
+	return a.Collection == b.Collection && a.Partition == b.Partition && a.AfterSequence == b.AfterSequence && a.UpToSequence == b.UpToSequence
 }

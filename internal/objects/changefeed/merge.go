@@ -18,18 +18,20 @@ import (
 )
 
 const (
-	// filesAtOnce hides the round trips to S3: a day has 1,440 files.
+	// filesAtOnce is how many feed files a merge reads in parallel, to hide the round trips to S3. A day has 1,440
+	// files.
 	filesAtOnce = 8
-	// mostMergedBytes limits the memory of a merge, which holds each changed object. Only one merge of a node goes beyond
-	// smallMergeBytes, or reads large files.
-	smallMergeBytes, mostMergedBytes = 4 << 20, 256 << 20
-	// outageFiles is for how many intervals of files a merge to a time may lack the writes before that time.
+	// maxMergedBytes limits the memory of a merge, which holds every changed object. On each node, only one merge at a
+	// time may exceed smallMergeBytes or read large files.
+	smallMergeBytes, maxMergedBytes = 4 << 20, 256 << 20
+	// outageFiles is how many file intervals may pass without a read of a site before a point-in-time merge reports an
+	// Outage.
 	outageFiles = 5
 )
 
-var errTooManyChanges = model.Errorf(model.CodeConflict, "the changes after the backup exceed %d MiB; name an earlier time, or a backup by its id", mostMergedBytes>>20)
+var errTooManyChanges = model.Errorf(model.CodeConflict, "the changes after the backup exceed %d MiB; name an earlier time, or a backup by its id", maxMergedBytes>>20)
 
-// span is the numbers of one read of a shard.
+// span is the range of sequence numbers that one read of a shard's changes covers.
 type span struct{ after, upTo uint64 }
 
 // Address identifies an object of a site.
@@ -39,14 +41,15 @@ type Address struct {
 	ID         string
 }
 
-// AddressOf takes an object that names its collection.
+// AddressOf returns the address of an object, whose Collection must be set.
 func AddressOf(o model.Object) Address { return Address{o.Collection, o.Partition, o.ID} }
 
-// Merges is what the merges of a node share. The zero value is ready for use.
-type Merges struct {
+// MergeCoordinator holds what all merges on a node share: a cache of unpacked feed files, and the limit on large
+// merges. The zero value is ready for use.
+type MergeCoordinator struct {
 	splits splits
-	// large admits the one merge that may hold more than smallMergeBytes. initLarge makes it.
-	large     objects.Turns
+	// large lets only one merge at a time hold more than smallMergeBytes. initLarge creates it on first use.
+	large     objects.Semaphore
 	initLarge sync.Once
 }
 
@@ -57,9 +60,9 @@ type Base struct {
 	CreatedAt time.Time
 }
 
-// Begin returns a merge up to a time, or of all changes if that is zero. record is the feed's, for the epoch of the base.
-// The caller must end the merge.
-func (all *Merges) Begin(f Feed, base Base, record EpochRecord, until time.Time) *Merge {
+// Begin starts a merge of the changes after base, up to until, or of all changes if until is zero. record is the feed's
+// record of the base's epoch. The caller must call End on the result.
+func (all *MergeCoordinator) Begin(f Feed, base Base, record EpochRecord, until time.Time) *Merge {
 	return &Merge{
 		all: all, feed: f, base: base, record: record, until: until,
 		lastRead: base.CreatedAt, spans: map[string]map[span]time.Time{}, Changes: map[Address]objects.Change{},
@@ -68,49 +71,54 @@ func (all *Merges) Begin(f Feed, base Base, record EpochRecord, until time.Time)
 
 // Merge gathers the changes of a site after a base.
 type Merge struct {
-	all    *Merges
+	all    *MergeCoordinator
 	feed   Feed
 	base   Base
 	record EpochRecord
 	until  time.Time
 
-	// filesRead counts for FilesRead.
+	// filesRead counts the feed files that have been read; see FilesRead.
 	filesRead atomic.Int64
-	// turn is set once the merge is the node's large one.
-	turn *objects.Turn
+	// largePermit is set once this merge has become the one large merge that the node allows.
+	largePermit *objects.Permit
 
 	// mu guards the rest while the files are read.
 	mu sync.Mutex
-	// spans has the time of each read beyond the base, by shard, also of those after until.
+	// spans maps each shard to the sequence ranges that were read after the base, and each range to the time of its
+	// read. It includes reads after until.
 	spans map[string]map[span]time.Time
 	// Changes has the last change of each object.
 	Changes map[Address]objects.Change
 	bytes   int
 	damaged []string
-	// lastRead is the time of the last read up to until, or that of the base. next is from the read after until that began first.
+	// lastRead is the time of the last read up to until, or the base's time if there is none. next is a change from the
+	// read after until that covers the earliest writes; Outage uses it.
 	lastRead time.Time
 	next     objects.Change
 }
 
 func (m *Merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
 
-// Gather reads the files that the merge needs. Their names have the time of the writing, so only a later read, or the
-// feed's record, proves that none is missing.
+// Gather reads the feed files that the merge needs. A file's name gives only the time at which it was written, so the
+// names can't show that no file is missing. Only the sequence numbers of a later read, or the feed's record, prove
+// that.
 func (m *Merge) Gather(ctx context.Context) error {
 	isWhole := func() bool {
-		_, hole := m.Reach()
+		_, hole := m.ReachedPosition()
 		return hole == nil
 	}
 	names, err := m.feed.filesSince(ctx, m.base.Site, m.base.CreatedAt)
 	if err != nil {
 		return err
 	}
-	// Otherwise the newest files may have more than the record says.
+	// Stop early only if until is within the feed's record. Otherwise read all files, because the newest ones may
+	// contain more than the record says.
 	endsEarly := !m.until.IsZero() && !m.until.After(m.record.CompleteUntil)
 	if err := m.readUntil(ctx, names, func() bool { return endsEarly && isWhole() }); err != nil || isWhole() {
 		return err
 	}
-	// A leader with a slow clock gives its files too early a name.
+	// Changes are missing, so search the older files too. A leader with a slow clock gives its files names that are too
+	// early.
 	all, err := m.feed.filesSince(ctx, m.base.Site, time.Time{})
 	if err != nil {
 		return err
@@ -123,7 +131,7 @@ func (m *Merge) Gather(ctx context.Context) error {
 	return m.readUntil(ctx, all, isWhole)
 }
 
-// readUntil reads files in their order, until it has enough.
+// readUntil reads the named files in order, and stops as soon as hasEnough returns true.
 func (m *Merge) readUntil(ctx context.Context, names []string, hasEnough func() bool) error {
 	for some := range slices.Chunk(names, 2*filesAtOnce) {
 		if m.bytes > smallMergeBytes || slices.ContainsFunc(some, func(name string) bool { return !isShared(name) }) {
@@ -138,26 +146,26 @@ func (m *Merge) readUntil(ctx context.Context, names []string, hasEnough func() 
 	return nil
 }
 
-// grow waits until the merge is the node's large one.
+// grow waits until this merge may become the one large merge that the node allows.
 func (m *Merge) grow(ctx context.Context) error {
-	m.all.initLarge.Do(func() { m.all.large = objects.NewTurns(1) })
-	if m.turn == nil {
-		m.turn = m.all.large.Take(ctx)
+	m.all.initLarge.Do(func() { m.all.large = objects.NewSemaphore(1) })
+	if m.largePermit == nil {
+		m.largePermit = m.all.large.Acquire(ctx)
 	}
 	return context.Cause(ctx)
 }
 
-// FilesRead returns how far Gather has come. It may run beside that.
+// FilesRead returns how many files Gather has read so far. It may be called concurrently with Gather.
 func (m *Merge) FilesRead() int { return int(m.filesRead.Load()) }
 
 // End drops the changes, and lets the next large merge begin.
 func (m *Merge) End() {
 	m.Changes = nil
-	if m.bytes > mostMergedBytes/4 {
+	if m.bytes > maxMergedBytes/4 {
 		runtime.GC() // otherwise the next one would grow on top of this garbage
 	}
-	if m.turn != nil {
-		m.turn.End()
+	if m.largePermit != nil {
+		m.largePermit.Release()
 	}
 }
 
@@ -165,15 +173,15 @@ func (m *Merge) read(ctx context.Context, names []string) error {
 	shared := m.all.splits.of(m.feed.Folder, m.base.Site)
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(filesAtOnce)
-	large := objects.NewTurns(1) // each may have as many changes as a merge holds
+	large := objects.NewSemaphore(1) // each may have as many changes as a merge holds
 	for _, name := range names {
 		reading.Go(func() error {
 			if !isShared(name) {
-				turn := large.Take(ctx)
+				turn := large.Acquire(ctx)
 				if turn == nil {
 					return ctx.Err()
 				}
-				defer turn.End()
+				defer turn.Release()
 			}
 			changes, err := m.feed.readChanges(ctx, shared, name, m.base.Site, m.base.Epoch, m.until)
 			m.filesRead.Add(1)
@@ -192,35 +200,36 @@ func (m *Merge) read(ctx context.Context, names []string) error {
 func (m *Merge) add(changes []objects.Change) error {
 	for _, c := range changes {
 		shard, at := objects.ShardKey(c.Collection, c.Partition), AddressOf(c.Object)
-		if c.UpTo <= m.base.Shards[shard] {
+		if c.UpToSequence <= m.base.Shards[shard] {
 			continue
 		}
 		if m.spans[shard] == nil {
 			m.spans[shard] = map[span]time.Time{}
 		}
-		own := span{c.After, c.UpTo} // two leaders may have made the same read
-		m.spans[shard][own] = earlier(m.spans[shard][own], c.At)
-		if !m.admits(c.At) {
-			if m.next.Since.IsZero() || !c.Since.IsZero() && c.Since.Before(m.next.Since) {
+		own := span{c.AfterSequence, c.UpToSequence} // two leaders may have made the same read
+		m.spans[shard][own] = earlier(m.spans[shard][own], c.ReadAt)
+		if !m.admits(c.ReadAt) {
+			if m.next.PreviousReadAt.IsZero() || !c.PreviousReadAt.IsZero() && c.PreviousReadAt.Before(m.next.PreviousReadAt) {
 				m.next = c
 			}
 			continue
 		}
-		if c.At.After(m.lastRead) {
-			m.lastRead = c.At
+		if c.ReadAt.After(m.lastRead) {
+			m.lastRead = c.ReadAt
 		}
-		if former := m.Changes[at]; c.UpTo > former.UpTo {
+		if former := m.Changes[at]; c.UpToSequence > former.UpToSequence {
 			m.Changes[at], m.bytes = c, m.bytes+c.Size()-former.Size()
 		}
 	}
-	if m.bytes > mostMergedBytes {
+	if m.bytes > maxMergedBytes {
 		return errTooManyChanges
 	}
 	return nil
 }
 
-// Reach returns the position of the merge, or an error if a read that it needs is missing.
-func (m *Merge) Reach() (objects.Position, error) {
+// ReachedPosition returns the position that the base plus the gathered changes reach. It returns an error if changes
+// that the merge needs are missing.
+func (m *Merge) ReachedPosition() (objects.Position, error) {
 	reached := objects.Position{Epoch: m.base.Epoch, Shards: map[string]uint64{}}
 	maps.Copy(reached.Shards, m.base.Shards)
 	var holeAfter time.Time
@@ -254,7 +263,8 @@ func (m *Merge) Reach() (objects.Position, error) {
 		m.base.Site, holeAfter.UTC().Format(time.RFC3339), cause)
 }
 
-// checkOrder fails if the merge has taken a read, and left an earlier one out. The site never had such a state.
+// checkOrder fails if the merge includes one read of changes but leaves out an earlier read. The result would be a
+// state that the site never had.
 func (m *Merge) checkOrder(reached objects.Position) error {
 	for shard := range m.record.Shards {
 		for s, at := range m.spans[shard] {
@@ -266,31 +276,34 @@ func (m *Merge) checkOrder(reached objects.Position) error {
 	return nil
 }
 
-// Outage is a long time in which a site has written, and was not read. Nobody knows which writes precede a time within it.
-// Ended is zero if the site has not been read since, so it is also unknown whether it has written.
+// Outage is a long period in which a site wrote objects but its changes were not read. For a time within that period,
+// it is unknown which writes came before it. Ended is zero if the site has not been read since Began; it is then also
+// unknown whether the site wrote anything.
 type Outage struct{ Began, Ended time.Time }
 
-// OpenOutage returns the outage at until of a site that has not been read since lastRead, or nil if that is recent.
-func (f Feed) OpenOutage(lastRead, until time.Time) *Outage {
-	if until.Sub(lastRead) <= outageFiles*f.Every {
+// OngoingOutage returns the outage of a site whose changes have not been read since lastRead. It returns nil if
+// lastRead is only shortly before until.
+func (f Feed) OngoingOutage(lastRead, until time.Time) *Outage {
+	if until.Sub(lastRead) <= outageFiles*f.FileInterval {
 		return nil
 	}
 	return &Outage{Began: lastRead}
 }
 
-// Outage returns the one that includes until, if it began long before that, or nil.
+// Outage returns the outage that includes the merge's end time, if that outage began long before the end time.
+// Otherwise it returns nil.
 func (m *Merge) Outage() *Outage {
-	began := m.next.Since
+	began := m.next.PreviousReadAt
 	if m.lastRead.After(began) { // another leader has made that read, or the base is newer
 		began = m.lastRead
 	}
-	if m.next.Since.IsZero() || m.until.Sub(began) <= outageFiles*m.feed.Every {
+	if m.next.PreviousReadAt.IsZero() || m.until.Sub(began) <= outageFiles*m.feed.FileInterval {
 		return nil
 	}
-	return &Outage{began, m.next.At}
+	return &Outage{began, m.next.ReadAt}
 }
 
-// earlier takes the zero time for none.
+// earlier returns the earlier of two times. If a is zero, it returns b.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || b.Before(a) {
 		return b

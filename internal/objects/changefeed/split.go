@@ -9,25 +9,28 @@ import (
 	"unique"
 )
 
-// A minute's file has the lines of all sites. If each merge of a fleet unpacked all files, the work would grow with the
-// square of the sites. So from the second site on, the node keeps the lines of those files, and notes where each site's are.
+// Each periodic feed file has the lines of all sites. If the merge of every site in a fleet unpacked all files, the
+// work would grow with the square of the number of sites. So once a second site is merged, the node caches the unpacked
+// lines in a temporary file, and records where each site's lines are. This cache is called a split.
 
-// splitLife is how long a node keeps them after their last use.
+// splitLife is how long a node keeps a feed's cached lines after their last use.
 const splitLife = 5 * time.Minute
 
-// splits has the split of each feed that was merged lately. The zero value is ready for use.
+// splits holds the cache of unpacked lines for each feed that was merged recently. The zero value is ready for use.
 type splits struct {
 	// mu guards byFolder.
 	mu       sync.Mutex
 	byFolder map[string]*split
 }
 
-// split only saves work: after any failure, a merge reads the file itself.
+// split caches the unpacked lines of one feed's files, indexed by site. It is only an optimization: after any failure,
+// a merge reads the feed file directly.
 type split struct {
 	firstSite string
 	expiry    *time.Timer
 
-	// mu guards the rest. lines is nil until the first of them, and stays closed once the split has ended.
+	// mu guards the fields below. lines is the temporary file with the cached lines. It is nil until the first line is
+	// added, and stays closed once the cache has ended.
 	mu         sync.Mutex
 	lines      *os.File
 	size, room int64
@@ -35,20 +38,21 @@ type split struct {
 	files      map[string]*splitFile
 }
 
-// splitFile is one file of the feed. Its other fields are set when done is closed.
+// splitFile is the cache entry of one feed file. Its other fields are valid once done is closed.
 type splitFile struct {
 	done    chan struct{}
 	extents []extent
 	err     error
 }
 
-// extent is the place of one read in split.lines.
+// extent locates a run of one site's lines in split.lines.
 type extent struct {
 	site         unique.Handle[string]
 	offset, size int64
 }
 
-// of returns the split that a site's merge shall use, or nil.
+// of returns the cache that a site's merge should use. It returns nil for the first site that is merged, because a
+// cache pays off only for several sites.
 func (all *splits) of(folder, site string) *split {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -78,7 +82,7 @@ func (all *splits) end(folder string, s *split) {
 	s.end()
 }
 
-// end gives the room on the disk back. The caller holds mu.
+// end disables the cache, and frees its disk space. The caller holds mu.
 func (s *split) end() {
 	s.hasEnded = true
 	if s.lines != nil {
@@ -122,13 +126,13 @@ func (s *split) linesOf(ctx context.Context, f Feed, name, site string) (lines [
 	return lines, file.err
 }
 
-// add reads a file, and keeps its lines.
+// add reads a feed file, appends its lines to the cache, and returns where each site's lines are.
 func (s *split) add(ctx context.Context, f Feed, name string) (extents []extent, _ error) {
 	var read bytes.Buffer
 	var site string
 	flush := func() error {
 		defer read.Reset()
-		offset, err := s.append(f.Place, read.Bytes())
+		offset, err := s.append(f.Storage, read.Bytes())
 		extents = append(extents, extent{unique.Make(site), offset, int64(read.Len())})
 		return err
 	}
@@ -150,8 +154,9 @@ func (s *split) add(ctx context.Context, f Feed, name string) (extents []extent,
 	return extents, nil
 }
 
-// append ends the split if it would take more than its room.
-func (s *split) append(p Place, text []byte) (offset int64, _ error) {
+// append adds text to the cache's temporary file, and returns its offset. It ends the cache if the file would exceed
+// its allowed size, or can't be written.
+func (s *split) append(p Storage, text []byte) (offset int64, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hasEnded {
@@ -160,7 +165,7 @@ func (s *split) append(p Place, text []byte) (offset int64, _ error) {
 	offset, s.size = s.size, s.size+int64(len(text))
 	var err error
 	if s.lines == nil {
-		s.lines, s.room, err = p.Scratch()
+		s.lines, s.room, err = p.CreateTempFile()
 	}
 	if err == nil && s.size > s.room {
 		err = os.ErrClosed

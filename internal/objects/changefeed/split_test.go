@@ -22,14 +22,14 @@ import (
 
 // memoryPlace has compressed files in memory, and counts their reads. It lacks the other methods of a Place.
 type memoryPlace struct {
-	Place
+	Storage
 	dir   string
 	files map[string][]byte
 	room  int64
 	reads int
 }
 
-func (p *memoryPlace) PutPacked(_ context.Context, name, header string, write func(io.Writer) error) error {
+func (p *memoryPlace) PutCompressed(_ context.Context, name, header string, write func(io.Writer) error) error {
 	var file bytes.Buffer
 	packed := gzip.NewWriter(&file)
 	packed.Name = header
@@ -52,8 +52,8 @@ func (p *memoryPlace) Spool(write func(io.Writer) error, use func(*io.SectionRea
 	return use(io.NewSectionReader(bytes.NewReader(text.Bytes()), 0, int64(text.Len())))
 }
 
-func (p *memoryPlace) Scratch() (*os.File, int64, error) {
-	file, err := destination.NamelessFile(p.dir)
+func (p *memoryPlace) CreateTempFile() (*os.File, int64, error) {
+	file, err := destination.UnlinkedTempFile(p.dir)
 	return file, p.room, err
 }
 
@@ -61,10 +61,10 @@ func (p *memoryPlace) Scratch() (*os.File, int64, error) {
 func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		place, sites := &memoryPlace{dir: t.TempDir(), files: map[string][]byte{}}, []string{"s0", "s1", "s2", "s3"}
-		f := Feed{Place: place, Folder: "till/default"}
+		f := Feed{Storage: place, Folder: "till/default"}
 		err := f.putFile(t.Context(), "", func(w io.Writer) (err error) {
 			for _, site := range sites {
-				err = errors.Join(err, writeLine(w, site, "e", objects.Change{Object: model.Object{ID: "r-" + site}, Deleted: true, UpTo: 1}, false))
+				err = errors.Join(err, writeLine(w, site, "e", objects.Change{Object: model.Object{ID: "r-" + site}, Deleted: true, UpToSequence: 1}, false))
 			}
 			return err
 		})

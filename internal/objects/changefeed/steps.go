@@ -13,41 +13,45 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Step is one piece of a collector's work for one site. If it succeeds, the epochs of Record replace the site's.
+// Step is one piece of a collector's work for one site: reading changes, beginning an epoch, or finalizing ended
+// epochs. If the step succeeds, the epochs in Record replace those in the site's record.
 type Step struct {
 	Cluster string
 	Record  SiteRecord
-	// Slow is objects.Output.Slow.
-	Slow func()
-	// Retired has the sites that have left, for Backups.Begin.
-	Retired []string
-	// VolumeID is from the guard's last answer.
+	// OnSlow is called when a transfer spends most of its time waiting for the site.
+	OnSlow func()
+	// RetiredSites lists the sites that no longer have a unit of the deployment. It is set only for Backups.BeginEpoch.
+	RetiredSites []string
+	// VolumeID is the volume id from the guard's last answer.
 	VolumeID string
-	// TidiesOn means that Backups.Tidy has more to do, and AwaitsRestore that it must wait first.
-	TidiesOn, AwaitsRestore bool
+	// NeedsFinalizing means that Backups.FinalizeEpochs has more work to do. AwaitsRestore means that this work must
+	// wait for a restore.
+	NeedsFinalizing, AwaitsRestore bool
 
-	subject   *Subject
-	isTidying bool
-	// lines are for the minute's file. The next fields are those of source, after a step that has asked the guard.
+	subject      *Subject
+	isFinalizing bool
+	// lines holds the changes that go into the next periodic file of all sites. grid, readAt and written are the new
+	// values for the source fields of the same names, after the step has contacted the guard.
 	lines   []byte
-	grid    objects.KnownGrid
+	grid    objects.CachedGrid
 	readAt  time.Time
 	written string
 }
 
-// Ask sends a read to the guard of the site.
-func (j *Step) Ask(ctx context.Context, read objects.ChangeRead) (objects.Position, error) {
-	read.Grid, read.Slow, j.readAt = j.grid, j.Slow, time.Now()
-	err := j.subject.Backups.Ask(ctx, j.Cluster, &read)
-	j.grid, j.written, j.VolumeID = read.Grid, read.Written, read.VolumeID
-	return read.Reached, err
+// RequestChanges sends a request for changes to the site's guard, and returns the position that the answer reaches.
+func (j *Step) RequestChanges(ctx context.Context, read objects.ChangeRead) (objects.Position, error) {
+	read.Grid, read.OnSlow, j.readAt = j.grid, j.OnSlow, time.Now()
+	err := j.subject.Backups.ReadChanges(ctx, j.Cluster, &read)
+	j.grid, j.written, j.VolumeID = read.Grid, read.WriteMarker, read.VolumeID
+	return read.ReachedPosition, err
 }
 
-// read takes the changes since the last read.
+// read is the step that collects a site's changes since the last read. If the volume no longer continues the epoch, it
+// records the epoch as ended.
 func read(ctx context.Context, j *Step) error {
-	reached, err := j.ReadFrom(ctx, j.Record.EpochRecord)
+	reached, err := j.CollectSince(ctx, j.Record.EpochRecord)
 	if errors.Is(err, objects.ErrEpochEnded) {
-		j.Record.Ended = append(j.Record.Ended, EndedEpoch{j.Record.EpochRecord, time.Now().UTC().Truncate(time.Second), true})
+		j.Record.EndedEpochs = append(j.Record.EndedEpochs, EndedEpoch{j.Record.EpochRecord, time.Now().UTC().Truncate(time.Second), true})
 		j.Record.EpochRecord = EpochRecord{}
 		return nil
 	}
@@ -55,17 +59,18 @@ func read(ctx context.Context, j *Step) error {
 	return err
 }
 
-// ReadFrom puts the changes since a record into lines, or into a file of their own.
-func (j *Step) ReadFrom(ctx context.Context, from EpochRecord) (reached objects.Position, _ error) {
+// CollectSince reads the site's changes after from. It keeps a small result in j.lines for the next periodic file, and
+// stores a large result in a feed file of its own.
+func (j *Step) CollectSince(ctx context.Context, from EpochRecord) (reached objects.Position, _ error) {
 	f := j.subject.Feed
-	err := f.Place.Spool(func(w io.Writer) (err error) {
-		reached, err = j.Ask(ctx, objects.ChangeRead{From: from.Position, Each: func(c objects.Change) error {
-			c.Since = from.CompleteUntil
+	err := f.Storage.Spool(func(w io.Writer) (err error) {
+		reached, err = j.RequestChanges(ctx, objects.ChangeRead{From: from.Position, OnChange: func(c objects.Change) error {
+			c.PreviousReadAt = from.CompleteUntil
 			return writeLine(w, j.Cluster, from.Epoch, c, false)
 		}})
 		return err
 	}, func(lines *io.SectionReader) (err error) {
-		if lines.Size() <= mostSharedBytes {
+		if lines.Size() <= maxSharedBytes {
 			j.lines, err = io.ReadAll(lines)
 			return err
 		}
@@ -78,9 +83,9 @@ func (j *Step) ReadFrom(ctx context.Context, from EpochRecord) (reached objects.
 }
 
 func (c *collector) startSteps(ctx context.Context, s *Subject) {
-	for _, cluster := range c.deps.LastBackups() {
+	for _, cluster := range c.deps.ClustersWithFinalBackup() {
 		if site := c.sites[cluster]; site != nil {
-			site.tidyAt = time.Now()
+			site.finalizeAt = time.Now()
 		}
 	}
 	units := grids.ServingUnits(s.Units)
@@ -99,22 +104,22 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 		}
 		_, runs := slices.BinarySearch(s.Clusters, cluster)
 		job := &Step{subject: s, Cluster: cluster, Record: site.SiteRecord, grid: site.grid}
-		job.Record.Ended = slices.Clone(site.Ended)
+		job.Record.EndedEpochs = slices.Clone(site.EndedEpochs)
 		switch {
-		case !site.tidyAt.IsZero() && !time.Now().Before(site.tidyAt):
-			site.tidyAt, job.isTidying = time.Time{}, true
-			c.startStep(ctx, site, job, c.deps.BackingUp, 0, s.Backups.Tidy)
-		case !runs || c.deps.Offline(cluster) || time.Now().Before(site.retryAt):
+		case !site.finalizeAt.IsZero() && !time.Now().Before(site.finalizeAt):
+			site.finalizeAt, job.isFinalizing = time.Time{}, true
+			c.startStep(ctx, site, job, c.deps.BackupSemaphore, 0, s.Backups.FinalizeEpochs)
+		case !runs || c.deps.IsOffline(cluster) || time.Now().Before(site.retryAt):
 		case site.Epoch == "":
-			job.Retired = c.retired
-			c.startStep(ctx, site, job, c.deps.BackingUp, 0, s.Backups.Begin)
-		case site.hasNews(c.deps.Written(cluster, claim)) && c.size < mostPendingBytes:
+			job.RetiredSites = c.retired
+			c.startStep(ctx, site, job, c.deps.BackupSemaphore, 0, s.Backups.BeginEpoch)
+		case site.hasNews(c.deps.WriteMarker(cluster, claim)) && c.size < maxPendingBytes:
 			toRead = append(toRead, job)
 		}
 	}
-	// Each running read holds 1 MiB, so they begin evenly until the next look.
+	// Each running read holds 1 MiB, so spread the starts of the reads evenly over the poll interval.
 	for i, job := range toRead {
-		c.startStep(ctx, c.sites[job.Cluster], job, c.deps.Reading, c.lookEvery()*time.Duration(i)/time.Duration(len(toRead)), read)
+		c.startStep(ctx, c.sites[job.Cluster], job, c.deps.ReadSemaphore, c.pollInterval()*time.Duration(i)/time.Duration(len(toRead)), read)
 	}
 	if time.Now().After(c.pruneAt) {
 		c.pruneAt = time.Now().Add(pruneEvery)
@@ -127,13 +132,14 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 	}
 }
 
-// hasNews takes a site's last report, and says whether the site must be read. Otherwise the feed is whole until then.
+// hasNews reports whether the site's changes must be read, given the write marker and the time of the site's last
+// report. If the report shows no new writes, hasNews advances CompleteUntil to the report's time.
 func (site *source) hasNews(written string, at time.Time) bool {
 	switch {
 	case site.readAt.IsZero(), site.failures > 0:
 		return true
 	case !at.After(site.readAt): // no report has come since
-		return time.Since(site.readAt) > longestUnread
+		return time.Since(site.readAt) > maxUnreadTime
 	case written == "" || written != site.written:
 		return true
 	}
@@ -141,14 +147,14 @@ func (site *source) hasNews(written string, at time.Time) bool {
 	return false
 }
 
-func (c *collector) startStep(ctx context.Context, site *source, job *Step, turns objects.Turns, after time.Duration, step func(context.Context, *Step) error) {
+func (c *collector) startStep(ctx context.Context, site *source, job *Step, turns objects.Semaphore, after time.Duration, step func(context.Context, *Step) error) {
 	site.busy = true
-	c.aside(ctx, func() func() {
+	c.runInBackground(ctx, func() func() {
 		err := context.Canceled
 		if wait.For(ctx, after) {
-			if turn := turns.Take(ctx); turn != nil {
-				defer turn.End()
-				job.Slow = func() { turn.StepAside() }
+			if turn := turns.Acquire(ctx); turn != nil {
+				defer turn.Release()
+				job.OnSlow = func() { turn.YieldSlot() }
 				err = step(ctx, job)
 			}
 		}
@@ -162,17 +168,17 @@ func (c *collector) startStep(ctx context.Context, site *source, job *Step, turn
 }
 
 func (c *collector) finishStep(site *source, job *Step, err error) {
-	if err != nil && job.isTidying {
-		site.tidyAt = time.Now().Add(longestPause)
+	if err != nil && job.isFinalizing {
+		site.finalizeAt = time.Now().Add(maxRetryDelay)
 		c.deps.Logger.Warn("cannot save the end of a volume's changes, will retry", "deployment", c.deps.Key, "cluster", job.Cluster, "err", err)
 		return
 	}
 	if err != nil {
-		pause := min(c.lookEvery()<<min(site.failures, 10), longestPause)
-		if errors.Is(err, objects.ErrNoChanges) {
-			pause, site.isRefused = longestRefusal, true
+		pause := min(c.pollInterval()<<min(site.failures, 10), maxRetryDelay)
+		if errors.Is(err, objects.ErrChangesUnsupported) {
+			pause, site.isRefused = unsupportedRetryDelay, true
 		}
-		site.failures, site.retryAt, site.NotCollected = site.failures+1, time.Now().Add(pause), c.deps.Describe(err, job.Cluster)
+		site.failures, site.retryAt, site.LastError = site.failures+1, time.Now().Add(pause), c.deps.DescribeError(err, job.Cluster)
 		c.deps.Logger.Warn("cannot collect changes, will retry", "deployment", c.deps.Key, "cluster", job.Cluster, "after", pause, "err", err)
 		return
 	}
@@ -182,17 +188,17 @@ func (c *collector) finishStep(site *source, job *Step, err error) {
 	}
 	switch {
 	case job.AwaitsRestore:
-		site.tidyAt = time.Now().Add(2 * c.lookEvery()) // the look between the two may read
-	case hasEnded, job.TidiesOn:
-		site.tidyAt = time.Now()
+		site.finalizeAt = time.Now().Add(2 * c.pollInterval()) // the look between the two may read
+	case hasEnded, job.NeedsFinalizing:
+		site.finalizeAt = time.Now()
 	}
-	if site.IsUndecided() && !job.Record.IsUndecided() {
-		c.deps.Decided(job.Cluster) // the keeper must know the losses before it learns of the decision
+	if site.HasPendingLossCheck() && !job.Record.HasPendingLossCheck() {
+		c.deps.OnLossCheckDone(job.Cluster) // the keeper must know the losses before it learns of the decision
 	}
-	site.EpochRecord, site.Ended = job.Record.EpochRecord, job.Record.Ended
+	site.EpochRecord, site.EndedEpochs = job.Record.EpochRecord, job.Record.EndedEpochs
 	site.awaitsFile = hasEnded
-	if !job.isTidying {
-		site.readAt, site.written, site.failures, site.NotCollected = job.readAt, job.written, 0, ""
+	if !job.isFinalizing {
+		site.readAt, site.written, site.failures, site.LastError = job.readAt, job.written, 0, ""
 		site.volumeID = job.VolumeID
 	}
 	if len(job.lines) > 0 {

@@ -17,8 +17,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Append adds the records that each puts, as the newest writes to a closed database. A crash leaves all or none of
-// them, because they go into a journal of their own, and no existing file changes.
+// Append adds records to a database that no process has open, as its newest writes. each supplies the records by
+// calling put. A crash leaves all or none of the records, because they go into a new journal, and no existing file
+// changes.
 func Append(ctx context.Context, dir string, each func(put func(key, value []byte) error) error) error {
 	s := &Snapshot{}
 	defer s.Close()
@@ -41,7 +42,8 @@ func Append(ctx context.Context, dir string, each func(put func(key, value []byt
 	if err != nil {
 		return err
 	}
-	// The writer syncs only the last journal at its start, which this one will no longer be.
+	// Sync the current journal now. When fjall opens the database, it syncs only the last journal, and this one will no
+	// longer be the last.
 	if err := active.file.Sync(); err != nil {
 		return err
 	}
@@ -53,7 +55,8 @@ func Append(ctx context.Context, dir string, each func(put func(key, value []byt
 	}); err != nil {
 		return err
 	}
-	// At its start, the writer moves all journals but the last into tables. So the records leave its memory, and our index.
+	// Add an empty journal at the end. When fjall opens the database, it flushes all journals but the last into tables,
+	// so the new records then take no space in its memory or in our journal index.
 	return addJournal(dir, last+2, func(io.Writer) error { return nil })
 }
 
@@ -71,7 +74,7 @@ func (s *Snapshot) highestSequence(ctx context.Context) (highest uint64, err err
 	return highest, err
 }
 
-// addJournal gives a journal its name only once it is whole, and on the disk.
+// addJournal writes a new journal under a temporary name, and renames it only after it is complete and synced to disk.
 func addJournal(dir string, number int, write func(io.Writer) error) error {
 	file, err := os.Create(filepath.Join(dir, "journal.part"))
 	if err != nil {

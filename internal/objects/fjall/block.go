@@ -35,7 +35,8 @@ func readBlock(file io.ReaderAt, at extent, kind, compression uint64) ([]byte, e
 	return unpack(header.rest, compression, size)
 }
 
-// eachItem calls read to take each item of a block. whole means that its key shares no prefix with an earlier one.
+// eachItem calls read once for each item of a block; read must consume the item from items. whole is true if the item's
+// key is stored in full, without a prefix shared with an earlier key.
 func eachItem(block []byte, read func(items *fields, whole bool) error) error {
 	if len(block) < blockTrailerBytes {
 		return damaged("a block has no trailer")
@@ -81,7 +82,7 @@ func appendRecords(records []Record, block []byte) ([]Record, error) {
 	return records, err
 }
 
-// blocksFrom returns the blocks in an index that may have keys from a key on.
+// blocksFrom returns the blocks listed in an index block that may contain keys greater than or equal to from.
 func blocksFrom(index, from []byte) (blocks []extent, _ error) {
 	err := eachItem(index, func(items *fields, whole bool) error {
 		if items.number(1) != 0 || !whole {

@@ -18,7 +18,8 @@ const (
 	plain, packedLZ4         = 0, 1
 )
 
-// fields takes little-endian fields from the front of some bytes. Beyond their end, it returns zeros and sets short.
+// fields consumes little-endian fields from the front of a byte slice. A read past the end returns zeros, and sets
+// short.
 type fields struct {
 	rest  []byte
 	short bool
@@ -34,7 +35,7 @@ func (f *fields) bytes(n uint64) []byte {
 	return taken
 }
 
-// number takes a number of so many bytes.
+// number consumes an unsigned little-endian integer of size bytes.
 func (f *fields) number(size uint64) (n uint64) {
 	for i, b := range f.bytes(size) {
 		n |= uint64(b) << (8 * i)
@@ -72,7 +73,7 @@ func (e extent) read(file io.ReaderAt) ([]byte, error) {
 	return nil, err
 }
 
-// unpack returns the size bytes that were stored with a compression.
+// unpack decompresses stored with the given compression. size is the expected uncompressed length.
 func unpack(stored []byte, compression, size uint64) ([]byte, error) {
 	const bestRatio = 255 // of LZ4
 	switch {

@@ -46,7 +46,7 @@ func unzip(t testing.TB, name string) (dir, want string) {
 	return filepath.Join(dir, "db"), string(contentOf(t, dir, "want.txt"))
 }
 
-var roomy = Options{IndexBytes: 1 << 30}
+var roomy = Options{MaxIndexBytes: 1 << 30}
 
 func open(t *testing.T, dir string, options Options) *Snapshot {
 	t.Helper()
@@ -169,7 +169,7 @@ func TestHalfABatch(t *testing.T) {
 		if _, err := Open(t.Context(), dir, roomy); !errors.Is(err, ErrDamaged) {
 			t.Errorf("got %v, want damage", err)
 		}
-		s := open(t, dir, Options{IndexBytes: 1 << 20, Salvage: true})
+		s := open(t, dir, Options{MaxIndexBytes: 1 << 20, Salvage: true})
 		if wantList(t, s, "x", "x1=a\nx2=c\nx4=d\n"); !s.IsTorn() {
 			t.Error("the snapshot is not torn")
 		}
@@ -186,13 +186,13 @@ func TestSnapshotsShareTheirIndex(t *testing.T) {
 	appendTo(t, dir, "9.jnl", batch(999, "w", "first"), slices.Concat(writes...))
 	first := open(t, dir, roomy)
 	appendTo(t, dir, "10.jnl", batch(100_000, "x0", "new"))
-	second := open(t, dir, Options{IndexBytes: 1 << 30, Earlier: first})
+	second := open(t, dir, Options{MaxIndexBytes: 1 << 30, EarlierSnapshot: first})
 	wantList(t, first, "w", "w=first\nx0=32776\nx1=32777\n")
 	wantList(t, second, "w", "w=first\nx0=new\nx1=32777\n")
 	if &first.journals[1].runs[0].entries[0] != &second.journals[1].runs[0].entries[0] {
 		t.Error("the second snapshot has indexed a full run again")
 	}
-	if _, err := Open(t.Context(), dir, Options{IndexBytes: first.IndexSize() / 2}); !errors.Is(err, ErrBudget) {
+	if _, err := Open(t.Context(), dir, Options{MaxIndexBytes: first.IndexSize() / 2}); !errors.Is(err, ErrIndexTooLarge) {
 		t.Errorf("with half of the memory: got %v", err)
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "10.jnl"), batch(100_000, "x0", "bad"), 0o600))

@@ -11,13 +11,15 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Journals are unsorted, so a snapshot keeps an index of their keys. It is cut into runs, each for a stretch of a
-// journal. A journal only grows, so later snapshots share the full runs, and read only what follows them.
+// Journals are unsorted, so a snapshot builds an index of their keys. The index consists of sorted runs, each of which
+// covers a contiguous section of a journal. A journal only grows, so later snapshots reuse the full runs, and read only
+// the part of the journal after them.
 
-// runEntries fill a run. entryBytes is the size of an entry.
+// runEntries is the number of entries at which a run is full. entryBytes is the size of an entry in memory.
 const runEntries, entryBytes = 1 << 15, 32
 
-// entry locates an item in a journal, and its key in run.keys. sum notices if the item has changed since.
+// entry locates an item in a journal, and its key in run.keys. sum is a checksum that detects whether the item has
+// changed since it was indexed.
 type entry struct {
 	sequence         uint64
 	at               int64
@@ -30,7 +32,8 @@ type entry struct {
 type run struct {
 	entries []entry
 	keys    []byte
-	// end is the offset behind the stretch, and last is the sequence number of its last batch.
+	// end is the journal offset just after the section that the run covers. last is the sequence number of the
+	// section's last batch.
 	end    int64
 	last   uint64
 	isFull bool
@@ -43,7 +46,7 @@ func (r *run) key(e entry) []byte {
 
 func (r *run) bytes() int { return len(r.entries)*entryBytes + len(r.keys) }
 
-// add adds the batch that was just read. keep may choose among its records.
+// add indexes the batch that j has just read. If keep is not nil, only the records whose keys it accepts are indexed.
 func (r *run) add(j *journalReader, keep func(key []byte) bool) error {
 	for i := range j.items {
 		it := &j.items[i]
@@ -68,7 +71,7 @@ type journal struct {
 	file *os.File
 	info os.FileInfo
 	runs []run
-	// older has the records that Options.Since has left out of runs.
+	// older holds a compact trace of each record that is not in runs because it is older than Options.Since.
 	older []trace
 }
 
@@ -76,15 +79,15 @@ type journal struct {
 type indexer struct {
 	*Snapshot
 	Options
-	// least is the lowest sequence number that the next batch may have.
-	least uint64
+	// minSequence is the lowest sequence number that the next batch may have.
+	minSequence uint64
 }
 
 func (x *indexer) index(ctx context.Context, j *journal) error {
 	reader, open := journalReader{file: j.file, salvage: x.Salvage}, run{}
-	for _, r := range x.Earlier.fullRuns(j.info, x.unflushed) {
+	for _, r := range x.EarlierSnapshot.fullRuns(j.info, x.unflushed) {
 		x.keep(j, r)
-		reader.at, x.least = r.end, r.last+1
+		reader.at, x.minSequence = r.end, r.last+1
 	}
 	var keep func([]byte) bool
 	for more, batches := true, 0; more; batches++ {
@@ -93,15 +96,15 @@ func (x *indexer) index(ctx context.Context, j *journal) error {
 		}
 		var err error
 		if more, err = reader.next(ctx); more {
-			// No checksum covers a sequence number, so its neighbours must vouch for it.
-			if reader.sequence < x.least && !(x.Salvage && reader.isTorn) {
+			// No checksum covers a batch's sequence number, so check it against the previous batch's number.
+			if reader.sequence < x.minSequence && !(x.Salvage && reader.isTorn) {
 				return damaged("the batch before offset %d is out of order", reader.at)
 			}
-			x.least, err = reader.sequence+1, open.add(&reader, keep)
+			x.minSequence, err = reader.sequence+1, open.add(&reader, keep)
 		}
-		x.next = max(x.next, x.least)
-		if x.IndexBytes < x.indexBytes+open.bytes() {
-			err = ErrBudget
+		x.next = max(x.next, x.minSequence)
+		if x.MaxIndexBytes < x.indexBytes+open.bytes() {
+			err = ErrIndexTooLarge
 		}
 		if err != nil {
 			return err
@@ -119,8 +122,9 @@ func (x *indexer) index(ctx context.Context, j *journal) error {
 func (x *indexer) sorted(r run, isFirst bool) run {
 	r.entries, r.keys = slices.Clone(r.entries), slices.Clone(r.keys)
 	if first := r.entries[0].sequence; isFirst {
-		// No predecessor vouches for the first batch, and a number that is too low would hide it. So it goes by
-		// its successor. If a table has it too, it only repeats that write.
+		// The first batch has no predecessor to check its sequence number against, and a corrupted number that is too
+		// low would hide the batch. So derive its number from the next batch. If a table already has the batch, this
+		// only repeats the same write.
 		count, sequence := len(r.entries), max(first, x.unflushed)
 		if next := slices.IndexFunc(r.entries, func(e entry) bool { return e.sequence != first }); next > 0 {
 			count, sequence = next, r.entries[next].sequence-1
@@ -141,7 +145,7 @@ func (x *indexer) sorted(r run, isFirst bool) run {
 	return r
 }
 
-// keep adds a run to a journal, but without its entries if the tables have them all.
+// keep adds a run to a journal's index. It drops the run's entries if all of them have been flushed to tables.
 func (x *indexer) keep(j *journal, r run) {
 	if r.last < x.unflushed {
 		r.entries, r.keys = nil, nil
@@ -162,23 +166,24 @@ func (s *Snapshot) fullRuns(file os.FileInfo, unflushed uint64) []run {
 	return nil
 }
 
-// runCursor is a source that leaves out the records below a sequence number, because the tables have them.
+// runCursor is a source over one run. It skips the records with a sequence number below minSequence, because the tables
+// already have them.
 type runCursor struct {
 	run
-	file    *os.File
-	least   uint64
-	current entry
+	file        *os.File
+	minSequence uint64
+	current     entry
 }
 
 func (r run) from(key []byte, file *os.File, least uint64) source {
 	first, _ := slices.BinarySearchFunc(r.entries, key, func(e entry, key []byte) int { return bytes.Compare(r.key(e), key) })
 	r.entries = r.entries[first:]
-	return &runCursor{run: r, file: file, least: least}
+	return &runCursor{run: r, file: file, minSequence: least}
 }
 
 func (c *runCursor) next() (Record, bool, error) {
 	for len(c.entries) > 0 {
-		if c.current, c.entries = c.entries[0], c.entries[1:]; c.current.sequence >= c.least {
+		if c.current, c.entries = c.entries[0], c.entries[1:]; c.current.sequence >= c.minSequence {
 			return Record{Key: c.key(c.current), Sequence: c.current.sequence, Deleted: c.current.deleted, InJournal: true}, true, nil
 		}
 	}

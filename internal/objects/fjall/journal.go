@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// A journal is a row of batches, and ends with its file or in zeros. A batch is:
+// A journal is a sequence of batches, which ends at the end of the file or where only zeros follow. A batch is:
 //
 //	start    tag, number of items, sequence number
 //	items    each: tag, kind, compression, keyspace, three lengths, key, value
@@ -23,15 +23,18 @@ import (
 const (
 	tagStart, tagItem, tagEnd = 1, 2, 3
 	formatMark                = "FJL\x03"
-	// These are the sizes of a start, of an item before its key, and of an end before its mark.
+	// startBytes is the size of a batch's start, itemHeadBytes the size of an item's header before the key, and
+	// sumBytes the size of a batch's end before formatMark.
 	startBytes, itemHeadBytes, sumBytes = 13, 21, 9
 	// ownKeyspace is the first keyspace that an application creates.
 	ownKeyspace = 1
 
-	// readAhead is the size of a read, and the number of zeros that end a journal.
+	// readAhead is the size of one read from a journal. That many consecutive zero bytes count as the end of the
+	// journal.
 	readAhead = 1 << 20
-	// writePatience is how long the writer may take to finish a batch. rereadPause is the time between two looks.
-	writePatience, rereadPause = 3 * time.Second, 20 * time.Millisecond
+	// batchWriteTimeout is how long we wait for the writing process to finish an incomplete batch. rereadPause is the
+	// minimum pause before we read that batch again.
+	batchWriteTimeout, rereadPause = 3 * time.Second, 20 * time.Millisecond
 )
 
 // item is one write in a journal. whole has all its bytes, which begin at the offset at.
@@ -41,7 +44,8 @@ type item struct {
 	at                                int64
 }
 
-// take reads the item with which b begins. Without one, isShort says whether more bytes may complete it.
+// take parses the item at the start of b. If there is no valid item, isShort reports whether more bytes could complete
+// one.
 func (it *item) take(b []byte) (ok, isShort bool) {
 	if ok, isShort = beginsWith(b, tagItem, itemHeadBytes); !ok {
 		return false, isShort
@@ -49,7 +53,7 @@ func (it *item) take(b []byte) (ok, isShort bool) {
 	le := binary.LittleEndian
 	it.kind, it.compression, it.keyspace, it.size = uint64(b[1]), uint64(b[2]), le.Uint64(b[3:]), uint64(le.Uint32(b[13:]))
 	keyEnd, storedSize := itemHeadBytes+uint64(le.Uint16(b[11:])), uint64(le.Uint32(b[17:]))
-	// The lengths vouch for each other, so that damage rarely makes us read far.
+	// Check the two lengths against each other, so that a corrupted length rarely causes a huge read.
 	if it.size > maxPiece || storedSize > it.size+it.size/128+32 {
 		return false, false
 	}
@@ -72,16 +76,19 @@ func beginsWith(b []byte, tag byte, size int) (ok, isShort bool) {
 // journalReader reads the batches of a journal that may grow meanwhile.
 type journalReader struct {
 	file io.ReaderAt
-	// salvage makes it pass over any damage, and not only over tears. isTorn means that it has passed over some.
+	// salvage makes the reader skip any damage, and not only torn (partly written) batches. isTorn is true once it has
+	// skipped something.
 	salvage, isTorn bool
-	// unread is a part of buffer, and has the bytes of the file from the offset at on.
+	// unread is the part of buffer that has not been parsed yet. It starts at the file offset at.
 	at             int64
 	buffer, unread []byte
-	// sequence, began and items are those of the last batch. began is its offset, and the items point into buffer.
+	// sequence, began and items describe the batch that was read last. began is its file offset, and the items point
+	// into buffer.
 	sequence uint64
 	began    int64
 	items    []item
-	// hasSum means that the last bytes to be parsed had items with their checksum.
+	// hasSum is true if the last parse found items with a matching checksum, even if the rest of the batch was missing
+	// or wrong.
 	hasSum bool
 }
 
@@ -99,8 +106,9 @@ func (j *journalReader) next(ctx context.Context) (bool, error) {
 	return j.passTear(ctx)
 }
 
-// passTear reads the first batch behind a tear. A write that has failed leaves a batch without its end, and the next
-// one follows at once. So the end of a batch, or a hole, shows that a write was whole, and has been damaged since.
+// passTear skips a torn (partly written) batch, and reads the next valid batch. A failed write leaves a batch without
+// its end, directly followed by the next batch. So if the skipped bytes contain the end of a batch or a long run of
+// zeros, the write was complete and has been corrupted since. That is an error unless salvage is set.
 func (j *journalReader) passTear(ctx context.Context) (found bool, err error) {
 	const holeBytes = 256
 	for start := j.at; !found && err == nil && len(j.unread) > 0; err = cmp.Or(err, ctx.Err()) {
@@ -121,8 +129,9 @@ func (j *journalReader) passTear(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// awaitEnd reports whether the journal ended at the offset where take has just found no batch. That is so if only
-// zeros follow, or if a batch appears there: its write was not complete when the reading began.
+// awaitEnd reports whether the journal ends at the offset where take has just found no batch. That is the case if only
+// zeros follow. It is also the case if a batch appears there while we wait, because that batch was not complete when
+// the reading began.
 func (j *journalReader) awaitEnd(ctx context.Context) (bool, error) {
 	for began := time.Now(); ; {
 		if err := j.fill(readAhead); err != nil || bytes.Count(j.unread, []byte{0}) == len(j.unread) {
@@ -131,7 +140,7 @@ func (j *journalReader) awaitEnd(ctx context.Context) (bool, error) {
 		if found, err := j.take(); found || err != nil {
 			return true, err
 		}
-		if time.Since(began) >= writePatience || !wait.For(ctx, max(rereadPause, time.Since(began))) {
+		if time.Since(began) >= batchWriteTimeout || !wait.For(ctx, max(rereadPause, time.Since(began))) {
 			return false, ctx.Err()
 		}
 	}
@@ -150,8 +159,8 @@ func (j *journalReader) take() (bool, error) {
 	}
 }
 
-// parse passes over the batch with which the unread bytes begin. Each read of changes runs it for every batch, so it
-// uses fixed offsets and copies no item.
+// parse parses and consumes the batch at the start of the unread bytes. It is a hot path, which every read of changes
+// runs for every batch, so it uses fixed offsets and copies no item.
 func (j *journalReader) parse() (ok, isShort bool) {
 	b, le := j.unread, binary.LittleEndian
 	j.hasSum = false
@@ -190,7 +199,7 @@ func (j *journalReader) seek(at int64) {
 	j.at, j.unread = at, j.unread[min(at-j.at, int64(len(j.unread))):]
 }
 
-// fill reads up to so many bytes anew.
+// fill reads up to size bytes from the current offset, and replaces the unread bytes with them.
 func (j *journalReader) fill(size int) error {
 	if len(j.buffer) < size {
 		j.buffer = make([]byte, size)

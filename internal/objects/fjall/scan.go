@@ -11,19 +11,20 @@ type Record struct {
 	Key, Value []byte
 	// Sequence is higher for a later write.
 	Sequence uint64
-	// Deleted marks a deletion. A compaction may drop such records. InJournal means that no table has it yet.
+	// Deleted is true for a tombstone, which a compaction may drop. InJournal is true if the record has not been
+	// flushed to a table yet.
 	Deleted, InJournal bool
 }
 
 // source gives records in the order of their keys, and for one key the newest first.
 type source interface {
-	// next returns false at the end. It may leave the value out.
+	// next returns the next record, or false at the end. The record's Value may be unset; the value method returns it.
 	next() (Record, bool, error)
-	// value returns that of the last record.
+	// value returns the value of the record that next returned last.
 	value() ([]byte, error)
 }
 
-// head is a source with the record that it has given last.
+// head is a source together with its current record, for merging several sources.
 type head struct {
 	Record
 	source
@@ -33,7 +34,8 @@ func headOrder(a, b *head) int {
 	return cmp.Or(bytes.Compare(a.Key, b.Key), cmp.Compare(b.Sequence, a.Sequence))
 }
 
-// Scan calls visit with the record of each key from a key on, in order, until visit returns an error.
+// Scan calls visit with the newest record of each key greater than or equal to from, in key order, until visit returns
+// an error.
 func (s *Snapshot) Scan(from []byte, visit func(Record) error) error {
 	var heads []*head
 	for _, source := range s.sources(from) {

@@ -7,20 +7,23 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A reader of changes wants a few groups of keys, and learns which only at the end of the journals. So Open leaves a
-// small trace of each older record, and Complete reads only those again that belong to the groups.
+// A reader of changes needs all records of a few groups of keys, but learns which groups only after it has read the
+// journals to their end. So Open indexes only the new records, and keeps a small trace of each older record.
+// IndexGroups then rereads only the older records that belong to the wanted groups.
 
-// Since makes Open index only the records from a sequence number on.
-type Since struct {
+// SinceFilter makes Open index only the journal records whose sequence number is at least Sequence.
+type SinceFilter struct {
 	Sequence uint64
-	// GroupOf returns the part that a key shares with those that are read together with it.
+	// GroupOf returns the part of a key that identifies its group. The keys of one group are always read together.
 	GroupOf func(key []byte) []byte
 }
 
-// trace has the offset of a record's batch, and a hash of its group in the lowest hashBits.
+// trace is a compact reference to a record that was not indexed. The high bits hold the offset of the record's batch,
+// and the lowest hashBits hold a hash of its key's group.
 type trace uint64
 
-// usualRecord is the size of a small record in a journal.
+// hashBits is the width of the group hash in a trace, and traceBytes is the size of a trace. usualRecord is the size of
+// a typical small journal record, and is used to estimate the number of traces.
 const hashBits, traceBytes, usualRecord = 24, 8, 192
 
 func hashOf(group []byte) trace { return trace(xxh3.Hash(group) >> (64 - hashBits)) }
@@ -28,9 +31,10 @@ func hashOf(group []byte) trace { return trace(xxh3.Hash(group) >> (64 - hashBit
 func (t trace) hash() trace   { return t & (1<<hashBits - 1) }
 func (t trace) offset() int64 { return int64(t >> hashBits) }
 
-// keepNewer returns the argument of run.add that leaves traces of the older records.
+// keepNewer returns a filter for run.add that accepts only the records from Options.Since on. The filter keeps a trace
+// of each older record that no table has yet.
 func (x *indexer) keepNewer(j *journal, reader *journalReader) func(key []byte) bool {
-	j.older = make([]trace, 0, min(j.info.Size()/usualRecord, int64(x.IndexBytes/traceBytes))) // growing costs more than the traces
+	j.older = make([]trace, 0, min(j.info.Size()/usualRecord, int64(x.MaxIndexBytes/traceBytes))) // growing costs more than the traces
 	return func(key []byte) bool {
 		isNewer := reader.sequence >= x.Since.Sequence
 		if !isNewer && reader.sequence >= x.unflushed {
@@ -41,9 +45,9 @@ func (x *indexer) keepNewer(j *journal, reader *journalReader) func(key []byte) 
 	}
 }
 
-// Complete indexes the older records of some groups, so that Scan is right for their keys. It is called once, before
-// any other use of a snapshot but KeysSince.
-func (s *Snapshot) Complete(ctx context.Context, groups map[string]bool) error {
+// IndexGroups indexes the older records of the given groups, which Options.Since had left out, so that Scan returns
+// correct results for their keys. Call it once, before any other use of the snapshot except KeysSince.
+func (s *Snapshot) IndexGroups(ctx context.Context, groups map[string]bool) error {
 	hashes := map[trace]bool{}
 	for group := range groups {
 		hashes[hashOf([]byte(group))] = true
@@ -70,8 +74,8 @@ func (x *indexer) complete(j *journal, hashes map[trace]bool, groups map[string]
 		case err != nil:
 		case !found || reader.sequence >= x.Since.Sequence:
 			err = damaged("the batch at offset %d has changed", t.offset())
-		case x.IndexBytes < x.indexBytes+open.bytes():
-			err = ErrBudget
+		case x.MaxIndexBytes < x.indexBytes+open.bytes():
+			err = ErrIndexTooLarge
 		default:
 			err = open.add(&reader, keep)
 		}
@@ -85,11 +89,11 @@ func (x *indexer) complete(j *journal, hashes map[trace]bool, groups map[string]
 	return nil
 }
 
-// Next returns the lowest sequence number above those of all writes in the snapshot.
-func (s *Snapshot) Next() uint64 { return max(s.next, s.unflushed) }
+// NextSequence returns the lowest sequence number above those of all writes in the snapshot.
+func (s *Snapshot) NextSequence() uint64 { return max(s.next, s.unflushed) }
 
-// KeysSince calls visit with the key of each record from a sequence number on, until visit returns false. The keys
-// come in any order, and may repeat. It reads no table that is older.
+// KeysSince calls visit with the key of each record whose sequence number is at least since, until visit returns false.
+// The keys come in any order, and may repeat. Tables that hold only older records are not read.
 func (s *Snapshot) KeysSince(since uint64, visit func(key []byte) bool) error {
 	var sources []source
 	for _, t := range s.tables {

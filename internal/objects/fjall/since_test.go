@@ -20,7 +20,7 @@ func firstWord(key []byte) []byte {
 func manyGroups(t *testing.T, dir string) (last int) {
 	t.Helper()
 	var batches [][]byte
-	last = int(open(t, dir, roomy).Next())
+	last = int(open(t, dir, roomy).NextSequence())
 	for n := range 3000 {
 		last++
 		batches = append(batches, batch(last, fmt.Sprintf("g%d/%d", n%41, n%7), fmt.Sprint(n, strings.Repeat("x", 1000))))
@@ -32,9 +32,9 @@ func manyGroups(t *testing.T, dir string) (last int) {
 func TestACompletedGroupHasItsOlderRecords(t *testing.T) {
 	t.Parallel()
 	dir, _ := unzip(t, "levels")
-	since := &Since{Sequence: uint64(manyGroups(t, dir)), GroupOf: firstWord}
-	whole, s := open(t, dir, roomy), open(t, dir, Options{IndexBytes: 1 << 20, Since: since})
-	must(t, s.Complete(t.Context(), map[string]bool{"g7": true}))
+	since := &SinceFilter{Sequence: uint64(manyGroups(t, dir)), GroupOf: firstWord}
+	whole, s := open(t, dir, roomy), open(t, dir, Options{MaxIndexBytes: 1 << 20, Since: since})
+	must(t, s.IndexGroups(t.Context(), map[string]bool{"g7": true}))
 	group := func(s *Snapshot) string {
 		text, err := list(s, "g7/")
 		must(t, err)
@@ -53,9 +53,9 @@ func TestACompletedGroupHasItsOlderRecords(t *testing.T) {
 func TestAJournalThatShrinksIsNotCompleted(t *testing.T) {
 	t.Parallel()
 	dir, _ := unzip(t, "levels")
-	s := open(t, dir, Options{IndexBytes: 1 << 20, Since: &Since{Sequence: uint64(manyGroups(t, dir)), GroupOf: firstWord}})
+	s := open(t, dir, Options{MaxIndexBytes: 1 << 20, Since: &SinceFilter{Sequence: uint64(manyGroups(t, dir)), GroupOf: firstWord}})
 	must(t, os.Truncate(filepath.Join(dir, "99.jnl"), readAhead))
-	if err := s.Complete(t.Context(), map[string]bool{"g7": true}); !errors.Is(err, ErrDamaged) {
+	if err := s.IndexGroups(t.Context(), map[string]bool{"g7": true}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
 }

@@ -15,17 +15,19 @@ import (
 // openAttempts is how often Open begins again because the writer has replaced files.
 const openAttempts = 10
 
-// Options of Open.
+// Options holds the options of Open.
 type Options struct {
-	// IndexBytes limits the memory for the index of the journals.
-	IndexBytes int
-	// Salvage takes any damage in a journal for a tear, see Snapshot.IsTorn. It is for a disk that is known to have been full.
+	// MaxIndexBytes limits the memory for the index of the journals.
+	MaxIndexBytes int
+	// Salvage treats any damage in a journal as a torn write, and skips it; see Snapshot.IsTorn. Use it for a disk that
+	// is known to have been full.
 	Salvage bool
-	// Earlier may be a snapshot of the same database, even a closed one, if the writer has not restarted since. The
-	// new snapshot shares its index.
-	Earlier *Snapshot
-	// Since may limit the index to the newer records. The snapshot then can't be an Earlier one.
-	Since *Since
+	// EarlierSnapshot is an optional earlier snapshot of the same database, whose journal index the new snapshot
+	// reuses. It may be closed already, but the writing process must not have restarted since it was taken.
+	EarlierSnapshot *Snapshot
+	// Since, if not nil, limits the index to the newer records. The resulting snapshot can't be used as an
+	// EarlierSnapshot.
+	Since *SinceFilter
 }
 
 // Snapshot is a database at one moment. It keeps its files open, so it outlasts flushes and compactions. It is safe
@@ -36,7 +38,7 @@ type Snapshot struct {
 	tables   []*table
 	// unflushed is the lowest sequence number above all those in the tables.
 	unflushed uint64
-	// next is the same for the journals.
+	// next is the lowest sequence number above all those in the journals.
 	next       uint64
 	indexBytes int
 	isTorn     bool
@@ -137,8 +139,8 @@ func journalNames(dir string) (names []string, _ error) {
 	return names, err
 }
 
-// IsTorn reports whether a journal has half a batch, as a full disk leaves it. The snapshot also has the batches behind
-// that tear, which the writer would drop at its next start.
+// IsTorn reports whether a journal contains a partly written batch, as a full disk leaves it. The snapshot also
+// includes the batches after the torn one, which the writing process would drop at its next start.
 func (s *Snapshot) IsTorn() bool { return s.isTorn }
 
 // IndexSize returns the bytes that the index of the journals takes.

@@ -52,7 +52,7 @@ func readTable(file *os.File) (*table, error) {
 	return t, nil
 }
 
-// from returns the records from a key on.
+// from returns a source of the table's records whose keys are greater than or equal to key.
 func (t *table) from(key []byte) source {
 	c := &tableCursor{table: t, first: key, pending: make([][]extent, 2, 3)}
 	if t.isPartitioned {
@@ -68,7 +68,8 @@ func (t *table) from(key []byte) source {
 type tableCursor struct {
 	*table
 	first []byte
-	// pending has the unread blocks at each height: data first, and the top index last.
+	// pending holds the unread blocks at each level of the table's index tree: the data blocks first, and the top-level
+	// index last.
 	pending [][]extent
 	records []Record
 	taken   int
@@ -93,7 +94,7 @@ func (c *tableCursor) next() (Record, bool, error) {
 	}
 }
 
-// descend reads the first pending block at a height.
+// descend reads the first pending block at the given level of the index tree, and loads its children or its records.
 func (c *tableCursor) descend(height int) error {
 	at := c.pending[height][0]
 	c.pending[height] = c.pending[height][1:]

@@ -12,7 +12,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// readSections returns the named parts of a table or of a version. Their list is at the end of the file.
+// readSections returns the named sections of a table file or a version file. The list of sections is at the end of the
+// file.
 func readSections(file io.ReaderAt, size int64) (map[string]extent, error) {
 	const trailerBytes, trailerStart = 38, "SFA!\x01\x00"
 	data, err := extent{uint64(size - trailerBytes), trailerBytes}.read(file)
@@ -42,8 +43,9 @@ func keyspaceDir(database string) string {
 	return filepath.Join(database, "keyspaces", fmt.Sprint(ownKeyspace))
 }
 
-// IsPrivate reports whether a database belongs to another user. The writer lets nobody else read the file current.
-func IsPrivate(dir string) bool {
+// IsAccessDenied reports whether this process lacks permission to read a database, because it belongs to another user.
+// It tests the file named "current", which fjall makes readable only by its owner.
+func IsAccessDenied(dir string) bool {
 	_, err := os.ReadFile(filepath.Join(keyspaceDir(dir), "current"))
 	return errors.Is(err, fs.ErrPermission)
 }

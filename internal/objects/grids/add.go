@@ -8,24 +8,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Add writes those entries of some objects that a cluster lacks, and changes none that it has. It passes over the objects
-// that no call can write, and tells written of the others. each passes the objects to its argument, sorted by shard.
-func (s *Service) Add(ctx context.Context, t Target, each func(visit func(model.Object) error) error, written func(count int)) error {
-	t.ToWrite, t.Transfer = true, true
-	m, err := s.Reach(ctx, t, func(string) (func(), error) { return func() {}, nil })
+// AddMissingEntries writes the entries of the given objects that a cluster lacks, and never changes an existing entry.
+// each iterates over the objects, sorted by shard. Objects that the data grid's API cannot write are skipped. written
+// is called with the number of objects written in each batch.
+func (s *Service) AddMissingEntries(ctx context.Context, t Target, each func(visit func(model.Object) error) error, written func(count int)) error {
+	t.ForWriting, t.IsTransfer = true, true
+	m, err := s.FindGrids(ctx, t, func(string) (func(), error) { return func() {}, nil })
 	if err != nil {
 		return err
 	}
 	defer m.Close()
-	// No caller is known, so the error names no other project.
+	// There is no caller whose permissions could be checked, so the error must not name another project.
 	if err := CheckCollections(ctx, s.store, func(string) bool { return false }, &t.Deployment, CollectionNames(m.Collections)); err != nil {
 		return err
 	}
-	var h *HeldShard
+	var h *ShardHandle
 	batches := objects.Batcher{Write: func(batch []model.Object) (err error) {
-		defer m.Large.End()
+		defer m.LargePermit.Release()
 		if name := (ShardName{batch[0].Collection, batch[0].Partition}); h == nil || h.ShardName != name {
-			if h, err = m.Hold(ctx, name); err != nil {
+			if h, err = m.OpenPreferred(ctx, name); err != nil {
 				return err
 			}
 		}
@@ -37,14 +38,15 @@ func (s *Service) Add(ctx context.Context, t Target, each func(visit func(model.
 		err = batches.Flush()
 	}
 	if err != nil {
-		return m.Cause(ctx, err)
+		return m.ExplainError(ctx, err)
 	}
 	return nil
 }
 
-// add lets the guard write the objects that the site lacks wholly. No guard can leave the other entries of an object
-// alone, so the data grid's calls complete the rest.
-func (h *HeldShard) add(ctx context.Context, batch []model.Object) (written int, _ error) {
+// add first imports the objects that the site does not have at all, through the guard if there is one. A guard cannot
+// add entries to an existing object without replacing the others, so the remaining objects are completed through the
+// data grid's API.
+func (h *ShardHandle) add(ctx context.Context, batch []model.Object) (written int, _ error) {
 	whole, err := h.Import(ctx, slices.Clone(batch), false)
 	differs := map[string]bool{}
 	for _, f := range whole.Failed {
@@ -61,6 +63,6 @@ func (h *HeldShard) add(ctx context.Context, batch []model.Object) (written int,
 		}
 		h.opened = append(h.opened, shard)
 	}
-	rest, err := objects.Add(ctx, h.opened[0], batch)
+	rest, err := objects.AddMissingEntries(ctx, h.opened[0], batch)
 	return whole.Written + rest.Written, err
 }

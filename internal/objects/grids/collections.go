@@ -18,9 +18,9 @@ import (
 // Data grids find each other by the names of their collections, and know no projects. So a name that
 // matches a collection of another project could reach that project's objects.
 
-// CheckCollections refuses collections of a deployment if one could reach another project. The deployment that had
-// a name first owns it, and goes on unless their data grids can copy objects to each other. The error names only
-// the projects that sees accepts.
+// CheckCollections returns an error if one of a deployment's collection names could reach the objects of another
+// project. The deployment that used a name first owns it, and passes the check unless the two deployments' data grids
+// can replicate objects to each other. The error names another project only if sees returns true for it.
 func CheckCollections(ctx context.Context, store storage.Store, sees func(project string) bool, d *model.Deployment, names []string) error {
 	projects := map[string]string{}
 	for _, name := range names {
@@ -40,8 +40,9 @@ func CheckCollections(ctx context.Context, store storage.Store, sees func(projec
 	return err
 }
 
-// compareOwners reports whether a deployment had a collection before another one, and whether both have
-// data grids in memory. A data grid on a volume copies nothing.
+// compareOwners reports whether the deployment ours used a collection name before the deployment theirs (first), and
+// whether both have in-memory data grids, so that their objects can mix (mix). A data grid on a volume does not
+// replicate.
 func compareOwners(r storage.Reader, collection, ours, theirs string) (first, mix bool, _ error) {
 	var since [2]time.Time
 	mix = true
@@ -64,8 +65,8 @@ func compareOwners(r storage.Reader, collection, ours, theirs string) (first, mi
 	return !since[0].IsZero() && since[0].Before(since[1]), mix, nil
 }
 
-// namedSince returns when a deployment last took a collection, or the zero time if it never did. If its
-// oldest revision has the collection, that counts from the deployment's creation.
+// namedSince returns when a deployment most recently started to use a collection name, or the zero time if it never
+// did. If its oldest stored revision already has the collection, the result is the deployment's creation time.
 func namedSince(d *model.Deployment, revisions []model.Revision, collection string) (since time.Time) {
 	had := false
 	for i := range revisions {
@@ -84,9 +85,10 @@ func namedSince(d *model.Deployment, revisions []model.Revision, collection stri
 	return since
 }
 
-// CollectionProblems returns why collections could reach another project, by name. projects has the
-// project of each collection. harmless, if not nil, excuses a deployment that has one of the names. It
-// scans all deployments once, and decodes no others.
+// CollectionProblems returns a message for each collection name that could reach the objects of another project.
+// projects maps each name to check to its own project. If harmless is not nil, it is called for each conflicting
+// deployment, and the conflict is ignored if it returns true. CollectionProblems scans the stored deployments once, and
+// avoids decoding them.
 func CollectionProblems(ctx context.Context, store storage.Store, sees func(project string) bool, projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
 	problems := map[string]string{}
 	for name := range projects {
@@ -94,7 +96,7 @@ func CollectionProblems(ctx context.Context, store storage.Store, sees func(proj
 			problems[name] = fmt.Sprintf("collection %s has * or $ in its name, so it matches the collections of other classes", name)
 		}
 	}
-	// The request's own view would hide other projects from a tenant.
+	// Read through a new view of the store, because the request's own view hides other projects from a tenant.
 	_, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		several := false
 		if err := storage.ScanPrefix(r, []byte(storage.AccessPrefix+storage.ProjectRecord("")), func(_, _ []byte) (bool, error) {
@@ -133,15 +135,16 @@ func CollectionProblems(ctx context.Context, store storage.Store, sees func(proj
 	return problems, err
 }
 
-// CollectionsMark is in a stored deployment that names its collections.
-var CollectionsMark = []byte(`{"collections":["`)
+// CollectionsJSONPrefix is the byte sequence that precedes the collection names in a stored deployment document, if the
+// deployment lists any.
+var CollectionsJSONPrefix = []byte(`{"collections":["`)
 
-// StoredCollections is model.Deployment.Collections for a stored document. It decodes the document
-// only if a name has an escape sequence, because decoding 10,000 takes longer than a call may.
+// StoredCollections returns the same as model.Deployment.Collections, but works on a stored document. It decodes the
+// document only if a name has an escape sequence, because decoding 10,000 deployments takes too long for one API call.
 func StoredCollections(document []byte) ([]string, error) {
 	user := document[bytes.IndexByte(document, '\n')+1:]
 	escaped := false
-	// next moves behind a mark, and returns the string that begins there.
+	// next advances past the next occurrence of mark, and returns the JSON string content that begins there.
 	next := func(mark []byte) []byte {
 		_, rest, _ := bytes.Cut(user, mark)
 		text, rest, _ := bytes.Cut(rest, []byte(`"`))
@@ -149,9 +152,9 @@ func StoredCollections(document []byte) ([]string, error) {
 		return text
 	}
 	names := []string{string(next([]byte(`"package_name":"`))) + "." + string(next([]byte(`"class_key":"`)))}
-	if at := bytes.Index(user, CollectionsMark); at >= 0 {
+	if at := bytes.Index(user, CollectionsJSONPrefix); at >= 0 {
 		user = user[at:]
-		names[0] = string(next(CollectionsMark))
+		names[0] = string(next(CollectionsJSONPrefix))
 		for more := []byte(`,"`); bytes.HasPrefix(user, more); {
 			names = append(names, string(next(more)))
 		}

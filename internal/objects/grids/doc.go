@@ -1,5 +1,7 @@
-// Package grids finds the data grids that hold the objects of a deployment, opens their shards, and exports
-// them. The routes of the API and the leader's backups use one [Service], so they share the links of sites.
+// Package grids finds the data grids that hold the objects of a deployment, opens their shards, and exports them. The
+// API handlers and the leader's backups use the same [Service], so that it can coordinate their use of each site's
+// network link.
 //
-// What must not come in: HTTP, callers and their rights. The routes check those, and limit their own requests.
+// This package must not know about HTTP, callers or their permissions. The API handlers check permissions, and limit
+// their own requests.
 package grids

@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Get reads one object from the preferred holder of its shard: the one with exactly this id, or else the one with the id
-// in lower case. An ordinary object needs no guard, so it can be read while that is down, or while a file is damaged.
+// Get reads one object from the preferred data grid that holds the shard. It returns the object with exactly this id,
+// or else the object with the id in lower case. Reading an object with an ordinary id needs no guard, so it works while
+// the guard is down or a file is damaged.
 func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Object, found bool, err error) {
 	holders, err := m.holders(name.Collection, name.Partition)
 	if err != nil {
@@ -42,5 +43,5 @@ func (m *Map) getFromFiles(ctx context.Context, g *Grid, name ShardName, id stri
 	if err := m.chooseWay(ctx, g); err != nil || !g.servesObjects {
 		return model.Object{}, false, err
 	}
-	return g.guard.Get(ctx, g.locate(name), id, m.Large.admit)
+	return g.guard.Get(ctx, g.locate(name), id, m.LargePermit.admit)
 }

@@ -7,22 +7,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Guard is the leader's session with the guard of one unit. Its Map must be closed.
-type Guard struct {
+// GuardSession is the leader's session with the guard of one unit. The caller must close its Map.
+type GuardSession struct {
 	*Map
 	Client *guarded.Client
-	// Shards are those of the data grid. Ledger is from the guard's report.
+	// Shards lists the data grid's shards. Ledger is the volume's record of delivered publications (see
+	// guarded.Ledger), as the guard reported it.
 	Shards map[ShardName]guarded.Shard
 	Ledger string
 }
 
-// ReachGuard connects to a guard that serves objects. It uses none of the requests' slots.
-func (s *Service) ReachGuard(ctx context.Context, d *model.Deployment, unit model.UnitStatus) (*Guard, error) {
-	m := &Map{service: s, Deployment: *d, Cluster: unit.Cluster, units: []model.UnitStatus{unit}, resumes: true, Large: &LargeTurn{}, leave: func() {}}
+// ConnectToGuard opens a session with a unit's guard, and fails unless that guard serves objects. It does not count
+// against the concurrency limits of API requests.
+func (s *Service) ConnectToGuard(ctx context.Context, d *model.Deployment, unit model.UnitStatus) (*GuardSession, error) {
+	m := &Map{service: s, Deployment: *d, Cluster: unit.Cluster, units: []model.UnitStatus{unit}, resumes: true, LargePermit: &LargeObjectPermit{}, leave: func() {}}
 	if err := m.find(ctx); err != nil {
 		return nil, err
 	}
-	// No caller is known, so the error names no other project.
+	// There is no caller whose permissions could be checked, so the error must not name another project.
 	if err := CheckCollections(ctx, s.store, func(string) bool { return false }, d, CollectionNames(m.Collections)); err != nil {
 		return nil, err
 	}
@@ -34,7 +36,7 @@ func (s *Service) ReachGuard(ctx context.Context, d *model.Deployment, unit mode
 		return nil, model.Errorf(model.CodeConflict, "the data grid has no guard that serves objects")
 	}
 	m.use(g)
-	guard := &Guard{Map: m, Client: g.guard, Shards: map[ShardName]guarded.Shard{}, Ledger: g.ledger}
+	guard := &GuardSession{Map: m, Client: g.guard, Shards: map[ShardName]guarded.Shard{}, Ledger: g.ledger}
 	for _, name := range m.ownShards() {
 		guard.Shards[name] = g.locate(name)
 	}

@@ -9,58 +9,60 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A large object is in memory whole, and in several forms. So the requests of a node take turns with
-// them (I10).
+// A large object is held in memory in full, and in several encodings. So a node limits how many requests handle large
+// objects at once (I10).
 const (
-	// SmallObjectBytes is the model.Object.Size of an object, or of a batch, that needs no turn.
+	// SmallObjectBytes is the largest model.Object.Size of an object or a batch that a request may handle without a
+	// LargeObjectPermit.
 	SmallObjectBytes = 4 << 20
-	// LargeObjectsPerNode is how many requests can have a turn.
+	// LargeObjectsPerNode is how many requests on a node can hold a LargeObjectPermit at once.
 	LargeObjectsPerNode = 2
-	// LargeTransferTimeout limits the transfer of a large object, so that a slow client ends its turn.
+	// LargeTransferTimeout limits the transfer of a large object, so that a slow client cannot hold its permit forever.
 	LargeTransferTimeout = 10 * time.Minute
 )
 
-// LargePlaces holds the turns of a node. A project gets one of them at a time, so that its slow readers
-// don't block the others.
-type LargePlaces struct {
-	// node has an element for each request that has a turn.
+// LargeObjectLimiter limits how many requests on a node handle large objects at once. Each project can hold only one
+// permit at a time, so that its slow readers don't block other projects.
+type LargeObjectLimiter struct {
+	// node is the node-wide semaphore, with one element for each permit that is held.
 	node chan struct{}
-	// projects holds a channel like node for each project that has asked, with room for one element.
+	// projects maps each project that has asked for a permit to its own semaphore, a channel of capacity one.
 	projects sync.Map
 }
 
-// Turn returns a turn that is not taken yet.
-func (p *LargePlaces) Turn(project string) *LargeTurn {
+// NewPermit returns a permit for one request of a project. The permit is not acquired yet.
+func (p *LargeObjectLimiter) NewPermit(project string) *LargeObjectPermit {
 	own, _ := p.projects.LoadOrStore(project, make(chan struct{}, 1))
-	return &LargeTurn{places: []chan struct{}{own.(chan struct{}), p.node}}
+	return &LargeObjectPermit{semaphores: []chan struct{}{own.(chan struct{}), p.node}}
 }
 
-// Taken returns how many requests have a turn.
-func (p *LargePlaces) Taken() int { return len(p.node) }
+// InUse returns how many requests hold a permit.
+func (p *LargeObjectLimiter) InUse() int { return len(p.node) }
 
-// LargeTurn is one request's turn with large objects.
-type LargeTurn struct {
-	// places are the channels in which it needs an element.
-	places []chan struct{}
+// LargeObjectPermit is one request's permission to hold a large object in memory. It can be acquired and released
+// repeatedly.
+type LargeObjectPermit struct {
+	// semaphores lists the semaphores that Acquire must take, in order.
+	semaphores []chan struct{}
 
-	// mu guards until, which is zero without a turn. It is held during the wait, so that the
-	// goroutines of a request share one turn.
+	// mu guards until, which is the deadline of the acquired permit, or zero if the permit is not held. mu stays locked
+	// while Acquire waits, so that the goroutines of a request share one permit.
 	mu    sync.Mutex
 	until time.Time
 }
 
-// Take waits for the turn, unless the request has it.
-func (t *LargeTurn) Take(ctx context.Context) error {
+// Acquire waits for the permit, unless the request already holds it.
+func (t *LargeObjectPermit) Acquire(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.until.IsZero() {
 		return nil
 	}
-	for i, place := range t.places {
+	for i, place := range t.semaphores {
 		select {
 		case place <- struct{}{}:
 		case <-ctx.Done():
-			leavePlaces(t.places[:i])
+			releaseSemaphores(t.semaphores[:i])
 			return model.Errorf(model.CodeThrottled, "this node is busy with other large objects; try again")
 		}
 	}
@@ -68,22 +70,23 @@ func (t *LargeTurn) Take(ctx context.Context) error {
 	return nil
 }
 
-// admit takes the turn if so many bytes need it.
-func (t *LargeTurn) admit(ctx context.Context, bytes int) error {
+// admit acquires the permit if bytes exceeds SmallObjectBytes.
+func (t *LargeObjectPermit) admit(ctx context.Context, bytes int) error {
 	if bytes > SmallObjectBytes {
-		return t.Take(ctx)
+		return t.Acquire(ctx)
 	}
 	return nil
 }
 
-func leavePlaces(places []chan struct{}) {
+func releaseSemaphores(places []chan struct{}) {
 	for _, place := range places {
 		<-place
 	}
 }
 
-// Deadline returns when the next piece of a transfer must be through.
-func (t *LargeTurn) Deadline(patience time.Duration) time.Time {
+// Deadline returns the deadline for the next piece of a transfer: patience from now or, if the permit is held and
+// expires earlier, its expiry.
+func (t *LargeObjectPermit) Deadline(patience time.Duration) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.until.IsZero() {
@@ -92,20 +95,20 @@ func (t *LargeTurn) Deadline(patience time.Duration) time.Time {
 	return time.Now().Add(min(patience, time.Until(t.until)))
 }
 
-// End ends the turn, if the request has it.
-func (t *LargeTurn) End() {
+// Release releases the permit, if the request holds it.
+func (t *LargeObjectPermit) Release() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.until.IsZero() {
 		t.until = time.Time{}
-		leavePlaces(t.places)
+		releaseSemaphores(t.semaphores)
 	}
 }
 
-// boundedShard is a shard that takes the turn before it reads a large object.
+// boundedShard is a shard that acquires the request's LargeObjectPermit before it reads a large object.
 type boundedShard struct {
 	objects.Shard
-	turn *LargeTurn
+	permit *LargeObjectPermit
 }
 
 // Get implements objects.Shard.
@@ -114,7 +117,7 @@ func (s boundedShard) Get(ctx context.Context, id string, maxBytes int) (model.O
 	if maxBytes <= SmallObjectBytes || model.CodeOf(err) != model.CodeTooLarge {
 		return o, found, err
 	}
-	if err := s.turn.Take(ctx); err != nil {
+	if err := s.permit.Acquire(ctx); err != nil {
 		return o, false, err
 	}
 	return s.Shard.Get(ctx, id, maxBytes)

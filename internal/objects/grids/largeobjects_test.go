@@ -13,17 +13,17 @@ import (
 func TestAProjectGetsOneTurn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		places := &LargePlaces{node: make(chan struct{}, LargeObjectsPerNode)}
-		takes := func(turn *LargeTurn) bool {
+		places := &LargeObjectLimiter{node: make(chan struct{}, LargeObjectsPerNode)}
+		takes := func(turn *LargeObjectPermit) bool {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return turn.Take(ctx) == nil
+			return turn.Acquire(ctx) == nil
 		}
-		first := places.Turn("a")
-		if !takes(first) || takes(places.Turn("a")) || !takes(places.Turn("b")) || takes(places.Turn("c")) {
+		first := places.NewPermit("a")
+		if !takes(first) || takes(places.NewPermit("a")) || !takes(places.NewPermit("b")) || takes(places.NewPermit("c")) {
 			t.Fatal("want one turn each for a and b, and none for c")
 		}
-		if first.End(); !takes(places.Turn("c")) {
+		if first.Release(); !takes(places.NewPermit("c")) {
 			t.Error("c gets no turn after that of a")
 		}
 	})
@@ -41,14 +41,14 @@ func (largeShard) Get(_ context.Context, _ string, maxBytes int) (model.Object, 
 
 func TestALargeObjectIsReadOnlyWithATurn(t *testing.T) {
 	t.Parallel()
-	places := &LargePlaces{node: make(chan struct{}, 1)}
-	first := boundedShard{largeShard{}, places.Turn("first")}
+	places := &LargeObjectLimiter{node: make(chan struct{}, 1)}
+	first := boundedShard{largeShard{}, places.NewPermit("first")}
 	if _, found, err := first.Get(t.Context(), "large", model.MaxObjectBytes); !found || err != nil {
 		t.Fatalf("got %v, %v with a turn", found, err)
 	}
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
-	late := boundedShard{largeShard{}, places.Turn("late")}
+	late := boundedShard{largeShard{}, places.NewPermit("late")}
 	if _, _, err := late.Get(impatient, "large", model.MaxObjectBytes); model.CodeOf(err) != model.CodeThrottled {
 		t.Errorf("got %v without a turn", err)
 	}

@@ -14,36 +14,38 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Kubernetes reaches the data grids of units.
+// Kubernetes finds the data grids of units in their clusters, and connects to their shards and guards.
 type Kubernetes interface {
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
 	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 }
 
-// Service is a node's way to the objects of deployments. Requests, backups and restores must use the same one,
-// because they share the links of sites.
+// Service gives a node access to the objects of deployments. API requests, backups and restores must use the same
+// Service, because it coordinates their use of each site's network link.
 type Service struct {
 	store      storage.Store
 	kubernetes Kubernetes
 	spec       func(cluster string) (model.Cluster, bool)
 
-	// busySites has a *siteHolder for each site that carries an export, an import or a backup without a guard.
+	// busySites maps each site that is reserved for an export, an import or a backup to its *siteHolder. Only transfers
+	// without a guard reserve a site.
 	busySites sync.Map
-	// LargeObjects holds the turns with large objects.
-	LargeObjects LargePlaces
-	// largeBackup is the one such turn that the scheduled backups and the restores share.
+	// LargeObjects limits how many API requests handle large objects at once.
+	LargeObjects LargeObjectLimiter
+	// largeBackup is a separate one-slot semaphore for large objects, which the scheduled backups and the restores
+	// share.
 	largeBackup chan struct{}
 	// sent and received count the bytes of the transfers with guards.
 	sent, received *metrics.Counter
 }
 
-// NewService returns a Service with all sites and turns free. spec returns a cluster as it is stored.
+// NewService returns a Service. spec returns the stored document of a cluster.
 func NewService(store storage.Store, kubernetes Kubernetes, spec func(cluster string) (model.Cluster, bool), set *metrics.Set) *Service {
 	return &Service{
 		store: store, kubernetes: kubernetes, spec: spec,
 		sent: set.GetOrCreateCounter(metricBytes + `{direction="down"}`), received: set.GetOrCreateCounter(metricBytes + `{direction="up"}`),
-		LargeObjects: LargePlaces{node: make(chan struct{}, LargeObjectsPerNode)}, largeBackup: make(chan struct{}, 1),
+		LargeObjects: LargeObjectLimiter{node: make(chan struct{}, LargeObjectsPerNode)}, largeBackup: make(chan struct{}, 1),
 	}
 }
 
@@ -51,25 +53,26 @@ func NewService(store storage.Store, kubernetes Kubernetes, spec func(cluster st
 type Target struct {
 	Deployment model.Deployment
 	Units      []model.UnitStatus
-	// Cluster is the caller's choice, or "".
+	// Cluster is the cluster that the caller has chosen, or "" if the caller has not chosen one.
 	Cluster string
-	// Transfer marks an export or an import, see beginTransfer.
-	ToWrite, Transfer bool
+	// ForWriting is true if the request writes objects. IsTransfer is true for an export or an import; see
+	// beginTransfer.
+	ForWriting, IsTransfer bool
 }
 
-// Reach finds the data grids of a target. It calls admit before it asks any cluster, and the map calls leave
-// when it is closed.
-func (s *Service) Reach(ctx context.Context, t Target, admit func(project string) (leave func(), _ error)) (*Map, error) {
-	units, err := holdingUnits(&t.Deployment, t.Units, t.Cluster, t.ToWrite)
+// FindGrids finds the data grids of a target. Before it contacts any cluster, it calls admit, which may reject the
+// request. The leave function that admit returns is called when the Map is closed.
+func (s *Service) FindGrids(ctx context.Context, t Target, admit func(project string) (leave func(), _ error)) (*Map, error) {
+	units, err := holdingUnits(&t.Deployment, t.Units, t.Cluster, t.ForWriting)
 	if err != nil {
 		return nil, err
 	}
 	project := cmp.Or(t.Deployment.Project, model.DefaultProject)
-	m := &Map{service: s, Deployment: t.Deployment, Cluster: t.Cluster, toWrite: t.ToWrite, units: units, Large: s.LargeObjects.Turn(project)}
+	m := &Map{service: s, Deployment: t.Deployment, Cluster: t.Cluster, toWrite: t.ForWriting, units: units, LargePermit: s.LargeObjects.NewPermit(project)}
 	if m.leave, err = admit(project); err != nil {
 		return nil, err
 	}
-	if err = m.find(ctx); err == nil && t.Transfer {
+	if err = m.find(ctx); err == nil && t.IsTransfer {
 		err = s.beginTransfer(ctx, m, &siteHolder{})
 	}
 	if err != nil {
@@ -79,18 +82,20 @@ func (s *Service) Reach(ctx context.Context, t Target, admit func(project string
 	return m, nil
 }
 
-// siteHolder is a transfer that has reserved sites. yield ends a scheduled backup, and is nil for a request.
+// siteHolder represents a transfer that has reserved sites. yield cancels a scheduled backup, so that an API request
+// can take the site over. It is nil if the transfer is itself a request.
 type siteHolder struct{ yield context.CancelCauseFunc }
 
-// beginTransfer prepares the sites of an export or import. Transfers with guards share a link. Any other one reserves
-// its site, because a second one would fill a slow link, and starve the probes.
+// beginTransfer prepares the sites for an export or import. Transfers through guards can share a site's link. A
+// transfer without a guard reserves the site, because a second such transfer would saturate a slow link and starve the
+// health probes.
 func (s *Service) beginTransfer(ctx context.Context, m *Map, holder *siteHolder) error {
 	for _, g := range m.grids {
 		if !s.isSite(g.Unit.Cluster) {
 			continue
 		}
 		m.resumes = true
-		if err := m.outlast(ctx, func() error { return m.chooseWay(ctx, g) }); err != nil {
+		if err := m.retryIfResumable(ctx, func() error { return m.chooseWay(ctx, g) }); err != nil {
 			return err
 		}
 		if g.guard != nil {

@@ -18,40 +18,45 @@ import (
 // This file finds the data grids that hold the shards of a deployment. It goes by the unit records
 // and the pods that run, because the document may describe a change that still waits.
 
-// Map knows where the shards of a deployment are, for one request. It must be closed.
+// Map records which data grids hold the shards of a deployment, and keeps the connections to them for one request. It
+// must be closed.
 type Map struct {
 	service    *Service
 	Deployment model.Deployment
-	// Cluster is the caller's choice, or "".
+	// Cluster is the cluster that the caller has chosen, or "" if the caller has not chosen one.
 	Cluster string
 	toWrite bool
-	// resumes means that the request is a transfer that outlasts the end of a site's tunnel.
+	// resumes is true if the request is a transfer that reconnects and continues when a site's tunnel is interrupted.
 	resumes bool
-	// isIsolated means that it has the data grid of a restore. That may restart, because its objects are compared in the end.
+	// isIsolated is true if the Map is for the separate data grid that a restore fills. A restart of that data grid is
+	// tolerated, because the restore verifies all objects at the end.
 	isIsolated bool
-	// needsMarks is set by RequireMarks.
-	needsMarks bool
-	// readsChanges means that it is one of the many short reads of a fleet.
+	// needsGuard is set by RequireGuard, and forbids falling back to the data grid's API.
+	needsGuard bool
+	// readsChanges is true if the Map is for a read of changes. A fleet causes many such short reads, so their sessions
+	// are set up to use little memory.
 	readsChanges bool
-	// output is that of a backup.
+	// output holds the callbacks of the backup that uses this Map, if any.
 	output objects.Output
-	// units are those that may hold shards, one in each cluster.
+	// units lists the units that may hold shards, one for each cluster.
 	units []model.UnitStatus
-	// grids have answered, and the preferred ones come first. silent is why another one has not.
+	// grids lists the data grids that have answered, the preferred ones first. silent is the error of the first data
+	// grid that has not answered, or nil.
 	grids  []*Grid
 	silent error
-	// Collections are those of all grids. They differ between grids only during a rollout.
+	// Collections is the union of the collections of all data grids. The data grids differ in their collections only
+	// during a rollout.
 	Collections []model.ObjectCollection
 
-	// opened are the shards to close, and Used are their grids.
-	opened []objects.Shard
-	Used   []*Grid
-	// Large is the request's turn with large objects.
-	Large *LargeTurn
-	leave func()
+	// opened lists the shards that Close must close. UsedGrids lists the data grids that the request has accessed.
+	opened    []objects.Shard
+	UsedGrids []*Grid
+	// LargePermit is the permit that the request must acquire before it holds a large object in memory.
+	LargePermit *LargeObjectPermit
+	leave       func()
 }
 
-// find asks for the data grids of the units. If the chosen cluster holds everything, it asks no other.
+// find looks up the data grids of the units. If the chosen cluster holds all partitions, it contacts no other cluster.
 func (m *Map) find(ctx context.Context) error {
 	units := m.units
 	if m.Cluster != "" {
@@ -68,7 +73,7 @@ func (m *Map) find(ctx context.Context) error {
 	return nil
 }
 
-// ask adds the data grids of units, and their collections.
+// ask looks up the data grids of units in parallel, and adds them and their collections to the Map.
 func (m *Map) ask(ctx context.Context, units []model.UnitStatus) {
 	grids, failures := make([]Grid, len(units)), make([]error, len(units))
 	var asking sync.WaitGroup
@@ -110,7 +115,7 @@ func (g *Grid) holdsAll() bool {
 
 // failure explains an error of a data grid, and names its cluster.
 func (g *Grid) failure(err error) error {
-	err = g.Explain(err)
+	err = g.ExplainNotReady(err)
 	known, is := errors.AsType[*model.Error](err)
 	if !is || known.Document == "cluster/"+g.Unit.Cluster || errors.As(err, new(*model.ClusterFailure)) {
 		return err
@@ -118,7 +123,8 @@ func (g *Grid) failure(err error) error {
 	return &model.Error{Code: known.Code, Reason: known.Reason, Message: "cluster " + g.Unit.Cluster + ": " + known.Message, Err: err}
 }
 
-// offerOther adds the way around a data grid that has failed, if another one holds every partition.
+// offerOther adds to err the suggestion to choose another cluster with --cluster, if a data grid other than failed
+// holds every partition.
 func (m *Map) offerOther(err error, failed *Grid) error {
 	at := slices.IndexFunc(m.grids, func(g *Grid) bool {
 		return g != failed && HasRun(g.Unit) && g.holdsAll() && (!m.toWrite || placedIn(&m.Deployment, g.Unit.Cluster))
@@ -140,7 +146,7 @@ func CollectionNames(collections []model.ObjectCollection) []string {
 	return names
 }
 
-// holders returns the data grids to use for a partition: one, or several that copy to each other.
+// holders returns the data grids to use for a partition: a single one, or several that replicate to each other.
 func (m *Map) holders(collection string, partition uint32) ([]*Grid, error) {
 	var holders []*Grid
 	var clusters []string
@@ -173,16 +179,16 @@ func (m *Map) holders(collection string, partition uint32) ([]*Grid, error) {
 	return holders, nil
 }
 
-// copies reports whether the data grid in a cluster exchanges the objects of a collection with others.
-// Raft copies nothing between a data grid and the one that replaces it.
+// copies reports whether the data grid in a cluster replicates a collection's objects with other data grids. A Raft
+// collection does not replicate between a data grid that is being replaced and its replacement.
 func (m *Map) copies(c model.GridCollection, cluster string) bool {
 	return c.Copies() && (c.ShardType != model.ShardTypeRaft || placedIn(&m.Deployment, cluster))
 }
 
-// open opens a shard in one of its holders.
+// open opens a shard in the data grid g.
 func (m *Map) open(ctx context.Context, g *Grid, collection string, partition uint32) (objects.Shard, error) {
 	var shard objects.Shard
-	err := m.outlast(ctx, func() (err error) {
+	err := m.retryIfResumable(ctx, func() (err error) {
 		shard, err = m.service.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
 		return err
 	})
@@ -190,16 +196,16 @@ func (m *Map) open(ctx context.Context, g *Grid, collection string, partition ui
 		return nil, m.offerOther(g.failure(err), g)
 	}
 	if m.resumes {
-		shard = objects.Resuming(shard, func(ctx context.Context) (objects.Shard, error) { return m.reopen(ctx, g, collection, partition) })
+		shard = objects.NewReconnectingShard(shard, func(ctx context.Context) (objects.Shard, error) { return m.reopen(ctx, g, collection, partition) })
 	}
 	m.opened = append(m.opened, shard)
 	m.use(g)
-	return boundedShard{shard, m.Large}, nil
+	return boundedShard{shard, m.LargePermit}, nil
 }
 
 func (m *Map) use(g *Grid) {
-	if !slices.Contains(m.Used, g) {
-		m.Used = append(m.Used, g)
+	if !slices.Contains(m.UsedGrids, g) {
+		m.UsedGrids = append(m.UsedGrids, g)
 	}
 }
 
@@ -216,22 +222,23 @@ func (m *Map) reopen(ctx context.Context, g *Grid, collection string, partition 
 	return shard, nil
 }
 
-// outlast makes a call, and repeats it while the tunnel of a transfer is being renewed.
-func (m *Map) outlast(ctx context.Context, call func() error) error {
+// retryIfResumable runs call. If the Map is for a resumable transfer, it retries the call while the site's tunnel
+// reconnects.
+func (m *Map) retryIfResumable(ctx context.Context, call func() error) error {
 	if m.resumes {
-		return objects.Outlast(ctx, call)
+		return objects.RetryWhileDisconnected(ctx, call)
 	}
 	return call()
 }
 
-// Confirm checks that the data grids that were used are still the ones that serve. A pod that was
-// replaced goes on answering for half a minute.
-func (m *Map) Confirm(ctx context.Context) error {
-	return m.outlast(ctx, func() error { return m.confirmNow(ctx) })
+// CheckNotRestarted checks that the data grid processes that the request has used are still the serving ones. A
+// successful call does not prove that, because a replaced pod keeps answering for half a minute.
+func (m *Map) CheckNotRestarted(ctx context.Context) error {
+	return m.retryIfResumable(ctx, func() error { return m.confirmNow(ctx) })
 }
 
 func (m *Map) confirmNow(ctx context.Context) error {
-	for _, g := range m.Used {
+	for _, g := range m.UsedGrids {
 		if err := m.confirmGrid(ctx, g); err != nil {
 			return err
 		}
@@ -253,15 +260,17 @@ func (m *Map) confirmGrid(ctx context.Context, g *Grid) error {
 	return nil
 }
 
-// Cause returns the best explanation for an error of a shard, which knows only its connection.
-func (m *Map) Cause(ctx context.Context, err error) error {
+// ExplainError returns the most helpful cause for an error of a shard. A shard sees only that its connection failed, so
+// ExplainError checks whether the data grid has restarted or ctx has ended.
+func (m *Map) ExplainError(ctx context.Context, err error) error {
 	if code := model.CodeOf(err); ctx.Err() == nil && (code == model.CodeClusterUnavailable || code == model.CodeClusterTimeout) {
 		err = cmp.Or(m.confirmNow(ctx), err)
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// Close closes the shards, and gives up the turn, the sites and the slot.
+// Close closes the shards and the guard sessions. It releases the large-object permit, the reserved sites, and the
+// request's admission.
 func (m *Map) Close() {
 	for _, shard := range m.opened {
 		shard.Close()
@@ -269,12 +278,13 @@ func (m *Map) Close() {
 	for _, g := range m.grids {
 		m.closeGuard(g)
 	}
-	m.Large.End()
+	m.LargePermit.Release()
 	m.leave()
 }
 
-// Processes returns a short hash of the processes of the data grids.
-func (m *Map) Processes() string {
+// ProcessHash returns a short hash that identifies the running processes of the data grids. It changes when one of them
+// restarts.
+func (m *Map) ProcessHash() string {
 	all := make([]string, len(m.grids))
 	for i, g := range m.grids {
 		all[i] = g.Unit.Cluster + " " + g.Process

@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Grid is a data grid that the caller may use.
+// Grid is a running data grid, together with its deployment and unit.
 type Grid struct {
 	model.RunningGrid
 	Deployment model.Deployment
@@ -66,8 +66,8 @@ func ServingUnit(key string, units []model.UnitStatus, cluster string) (model.Un
 	return best[clusters[0]], nil
 }
 
-// Explain adds the unit's state and the remedy to an error that says that a data grid is not ready.
-func (g *Grid) Explain(err error) error {
+// ExplainNotReady adds the unit's state and the remedy to an error that says that a data grid is not ready.
+func (g *Grid) ExplainNotReady(err error) error {
 	known, is := errors.AsType[*model.Error](err)
 	if !is || !errors.Is(err, model.ErrGridNotReady) {
 		return err
@@ -82,8 +82,8 @@ func (g *Grid) Explain(err error) error {
 	return model.Errorf(model.CodeConflict, "%s; to wait for it, run oprc-pm rollout status %s --wait", text, shell.Quote(g.Deployment.Key))
 }
 
-// RequireSite makes the caller name the site, even while there is only one: a script must not break when the
-// second site joins.
+// RequireSite returns an error if a deployment selects sites and the caller has not named one. This applies even while
+// there is only one site, so that a script does not break when a second site joins.
 func RequireSite(d *model.Deployment, cluster string) error {
 	if d.SiteSelection == "" || cluster != "" {
 		return nil
@@ -91,8 +91,8 @@ func RequireSite(d *model.Deployment, cluster string) error {
 	return model.Errorf(model.CodeInvalid, "each site of the deployment has its own objects: choose one with --cluster (the query parameter cluster)").Because(model.ReasonChooseCluster)
 }
 
-// holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those
-// that have run, then those that stay.
+// holdingUnits returns the unit that serves in each cluster, in order of preference: the unit in the chosen cluster,
+// then units that have run in clusters where the deployment stays, then other units that have run, then the rest.
 func holdingUnits(d *model.Deployment, all []model.UnitStatus, cluster string, toWrite bool) ([]model.UnitStatus, error) {
 	if d.SiteSelection != "" { // the objects of other sites are no copies
 		unit, err := ServingUnit(d.Key, all, cluster)
@@ -109,7 +109,7 @@ func holdingUnits(d *model.Deployment, all []model.UnitStatus, cluster string, t
 	}
 	slices.SortFunc(units, func(a, b model.UnitStatus) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a.Cluster, b.Cluster)) })
 	if toWrite && d.Condition == model.DeploymentRunning && slices.ContainsFunc(units, func(u model.UnitStatus) bool { return placedIn(d, u.Cluster) }) {
-		// All planned units run, so the others are about to end.
+		// All planned units run, so the units in other clusters are about to be deleted, and must not get writes.
 		units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != cluster && !placedIn(d, u.Cluster) })
 	}
 	return units, nil

@@ -12,10 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// rangeLines is the size of a range. headBytes of a line hold its id, its collection and its partition.
+// rangeLines is the number of export lines in one range, the unit that node and guard compare by checksum. The first
+// headBytes of a line are enough to hold the object's id, collection and partition.
 const rangeLines, headBytes = 1000, maxQuotedID + 2048
 
-// splitHead returns the id of a line, and the members after it that name its shard. It parses nothing else.
+// splitHead returns the object id of an export line, and the raw JSON members after the id that give the collection and
+// partition. It does not parse the rest of the line.
 func splitHead(line []byte) (id string, place []byte, ok bool) {
 	line, isObject := bytes.CutPrefix(line[:min(len(line), headBytes)], []byte(`{"id":`))
 	head, _, hasEntries := bytes.Cut(line, []byte(`,"entries":{`)) // an id has its quotes escaped
@@ -33,26 +35,28 @@ func splitHead(line []byte) (id string, place []byte, ok bool) {
 	return id, place, model.CheckExactID(id) == nil
 }
 
-// placeOf returns the members that name a shard in its lines.
+// placeOf returns the raw JSON members with which an export line gives this collection and partition, as splitHead
+// returns them.
 func placeOf(named string, partition uint32) string {
 	_, place, _ := splitHead(model.Object{ID: "0", Collection: named, Partition: partition}.AppendJSON(nil))
 	return string(place)
 }
 
-// baseCursor reads the lines of a base that fit an export: they belong to its shards, and come in its order. So each
-// text adds only what follows the last line of the texts before it. A line is never in memory whole.
+// baseCursor reads the base of an export, that is, the earlier exports from which unchanged lines can be copied. It
+// returns only lines that belong to the new export's shards and are in its order. So each earlier export contributes
+// only the lines that sort after those of the exports before it. A whole line is never held in memory.
 type baseCursor struct {
-	// order has the place of each shard in the export, by the members that name it.
+	// order maps each shard, identified by the result of placeOf, to its index in the export.
 	order map[string]int
 	texts []io.Reader
 	in    *bufio.Reader
-	// shard and id are those of the last line that fitted. isPending means that it is yet to be copied.
+	// shard and id identify the last line that was accepted. isPending is true if that line has not been consumed yet.
 	shard     int
 	id        string
 	isPending bool
 }
 
-// peek reports whether a further line of a shard follows. It passes over those of earlier shards.
+// peek reports whether the base has another line of the given shard. It skips the lines of earlier shards.
 func (c *baseCursor) peek(shard int) bool {
 	for !c.isPending || c.shard < shard {
 		switch {
@@ -67,7 +71,8 @@ func (c *baseCursor) peek(shard int) bool {
 	return c.shard == shard
 }
 
-// fits makes the next line the pending one, if it belongs to the export.
+// fits reports whether the next line belongs to one of the export's shards and sorts after the previous line. If so,
+// that line becomes the pending line.
 func (c *baseCursor) fits() bool {
 	head, _ := c.in.Peek(headBytes) // the last lines are shorter
 	head, _, _ = bytes.Cut(head, []byte("\n"))
@@ -103,7 +108,8 @@ func (c *baseCursor) copyLine(to io.Writer) error {
 	}
 }
 
-// ranges reads the lines of a shard. The last range has none, and stands for all later ids.
+// ranges reads the base's lines of a shard, and returns the checksum of each range of rangeLines lines. It appends an
+// empty range, which stands for all later ids.
 func (c *baseCursor) ranges(shard int) (all []idRange) {
 	for c.peek(shard) {
 		r, hash := idRange{}, sha256.New()

@@ -8,25 +8,28 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A guard keeps no queue of changes: it sends each object that has a record above the node's sequence number. A note
-// on the volume proves that the numbers still mean the same writes.
+// A guard keeps no queue of changes. It sends each object that was written after the sequence number that the node asks
+// from. An epoch note, which the guard stores on the volume, proves that the volume was not replaced or rolled back, so
+// that the sequence numbers still refer to the same writes.
 
-// note is the guard's record of the present epoch. Its Shards have the highest numbers that it has given out.
+// note is the guard's record, on the volume, of the current epoch (one unbroken write history). Its Shards field holds
+// the highest sequence numbers that the guard has reported to a node.
 type note struct {
 	objects.Position
-	// TornIn has the process that wrote behind a tear, by shard. Its successor drops those writes, and uses their numbers again.
+	// TornIn maps each shard with a torn journal to the data grid process that kept writing after the torn batch. After
+	// a restart, the data grid drops those writes, and reuses their sequence numbers.
 	TornIn map[string]string `json:"torn_in,omitempty"`
 }
 
-// reached is the answer that precedes the changes, and the one that ends an export. Epoch is empty if the volume does
-// not continue the node's position, or has no epoch.
+// reached is the guard's message with a shard's current position. It precedes the changes, and it ends an export. Epoch
+// is empty if the volume has no epoch, or if its history does not continue from the node's position.
 type reached struct {
 	Epoch string `json:"epoch,omitempty"`
 	Next  uint64 `json:"next,omitempty"`
 }
 
 func (j *job) readNote() (n note) {
-	if json.Unmarshal([]byte(j.source.Note()), &n) != nil {
+	if json.Unmarshal([]byte(j.source.EpochNote()), &n) != nil {
 		return note{} // the epoch ends
 	}
 	return n
@@ -34,10 +37,11 @@ func (j *job) readNote() (n note) {
 
 func (j *job) writeNote(n note) error {
 	text, _ := json.Marshal(n) // it always encodes
-	return j.source.SetNote(string(text))
+	return j.source.SetEpochNote(string(text))
 }
 
-// advance notes the snapshot's position, unless the epoch has ended. Only then may the node learn it.
+// advance stores the snapshot's position in the epoch note on the volume, and returns that position. It returns an
+// empty position if the epoch has ended. The node must not learn a position before it is stored.
 func (j *job) advance(before note) (reached, error) {
 	j.noting.Lock()
 	defer j.noting.Unlock()
@@ -47,7 +51,8 @@ func (j *job) advance(before note) (reached, error) {
 		n, before = note{Position: objects.Position{Epoch: j.Epoch}}, note{}
 	}
 	tornIn, wasTorn := n.TornIn[shard]
-	// Another session may have raised the note since our snapshot, so the files are compared with the one before that.
+	// Another session may have advanced the epoch note since we took our snapshot. So compare the files with before,
+	// the note as it was ahead of the snapshot.
 	wentBack := j.After > n.Shards[shard] || next < before.Shards[shard]
 	wasCut := wasTorn && (!isTorn || tornIn != j.Shard.Process)
 	if n.Epoch != j.Epoch || wentBack || wasCut {
@@ -68,8 +73,9 @@ func with[V any](m map[string]V, key string, value V) map[string]V {
 	return m
 }
 
-// positionOfExport returns the position of the snapshot, once its writes are on the disk. It leaves the note's numbers
-// alone: on an old disk, higher ones would hide that it has gone back.
+// positionOfExport returns the position of the snapshot, after making sure that its writes are on disk. It does not
+// advance the sequence numbers in the epoch note: if the volume is an old copy of the disk, higher numbers would hide
+// that it was rolled back.
 func (j *job) positionOfExport() reached {
 	j.noting.Lock()
 	defer j.noting.Unlock()
@@ -101,7 +107,7 @@ func (j *job) changes(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, nil)
+	return j.sendJSONAndFlush(kindAnswer, nil)
 }
 
 func (j *job) sendChanges(ctx context.Context) error {
@@ -123,6 +129,6 @@ func (j *job) sendChanges(ctx context.Context) error {
 			return err
 		}
 		kind = kindDeleted
-		return send(model.Object{ID: o.ID, Partition: j.Shard.Partition, ExactID: !objects.Addressable(o.ID)}, "")
+		return send(model.Object{ID: o.ID, Partition: j.Shard.Partition, ExactID: !objects.IsAddressable(o.ID)}, "")
 	})
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects"
 )
 
-func (w *world) Note() string { return w.note }
+func (w *world) EpochNote() string { return w.note }
 
-func (w *world) SetNote(text string) error {
+func (w *world) SetEpochNote(text string) error {
 	w.note = text
 	return nil
 }
@@ -32,11 +32,11 @@ type follower struct {
 }
 
 func (f *follower) read(begins bool) (ids string, _ error) {
-	read := objects.ChangeRead{From: f.at, Begins: begins, Each: func(c objects.Change) error {
+	read := objects.ChangeRead{From: f.at, BeginsEpoch: begins, OnChange: func(c objects.Change) error {
 		ids += " " + map[bool]string{true: "-"}[c.Deleted] + c.ID
 		return nil
 	}}
-	next, err := f.connect().Changes(f.Context(), f.shard, &read, func(context.Context, int) error { return nil })
+	next, err := f.connect().ReadChanges(f.Context(), f.shard, &read, func(context.Context, int) error { return nil })
 	if err == nil {
 		f.at.Shards = map[string]uint64{objects.ShardKey(f.shard.Collection, 0): next}
 	}
@@ -84,8 +84,8 @@ func TestChangesNeedOnlyASmallWindow(t *testing.T) {
 		}
 		c.wire.in = bufio.NewReader(narrow)
 		count := 0
-		read := objects.ChangeRead{From: f.at, Each: func(objects.Change) error { count++; return nil }}
-		if _, err := c.Changes(w.Context(), f.shard, &read, func(context.Context, int) error { return nil }); count != 1 || err != nil {
+		read := objects.ChangeRead{From: f.at, OnChange: func(objects.Change) error { count++; return nil }}
+		if _, err := c.ReadChanges(w.Context(), f.shard, &read, func(context.Context, int) error { return nil }); count != 1 || err != nil {
 			w.Fatalf("got %d changes (%v), want 1", count, err)
 		}
 	})
@@ -112,7 +112,7 @@ func TestAnEpochEnds(t *testing.T) {
 		"a restart cuts a torn journal": func(f *follower) {
 			f.put("b0", "behind", 1)
 			o := f.files["b0"]["behind"]
-			o.InDoubt, o.IsSalvaged = true, true
+			o.IsContentUncertain, o.IsExistenceUncertain = true, true
 			f.files["b0"]["behind"] = o
 			f.want("behind")
 			f.want("")

@@ -15,17 +15,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A client has become slow once it has waited so long for its guard, in all.
+// slowAfter is the total time that a client may wait for its guard before it calls Config.OnSlow.
 const slowAfter = 2 * time.Second
 
 // Config holds what a Client needs. Both functions are required.
 type Config struct {
 	// Redial connects again. The client retries while the code is cluster_unavailable or cluster_timeout.
 	Redial func(context.Context) (io.ReadWriteCloser, error)
-	// Slow is called once, from any goroutine, when the client mostly waits for its site.
-	Slow func()
-	// SendsLittle means that the session sends only short requests. It then saves 1.5 MiB, and compresses them less.
-	SendsLittle bool
+	// OnSlow is called once, from any goroutine, when the client has spent a long time (slowAfter) waiting for the
+	// site.
+	OnSlow func()
+	// SmallRequestsOnly means that the session sends only short requests. The client then uses weaker compression,
+	// which saves 1.5 MiB of memory.
+	SmallRequestsOnly bool
 }
 
 // Client is one session with a guard. It takes one call at a time, and none after a call has failed.
@@ -36,7 +38,8 @@ type Client struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	// moved tells the context of the present call that bytes have arrived. waited is the time spent on that.
+	// moved reports progress to the current call's context whenever bytes arrive. waited is the total time spent
+	// waiting for bytes.
 	moved  func()
 	waited time.Duration
 }
@@ -46,7 +49,7 @@ func Connect(conn io.ReadWriteCloser, cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{cfg: cfg, stream: resumable.New(), stop: stop}
 	c.wire = newWire(readerFunc(c.read), c.stream)
-	if cfg.SendsLittle {
+	if cfg.SmallRequestsOnly {
 		c.wire.compression = forRequests
 	}
 	c.running.Go(func() { c.carry(ctx, conn) })
@@ -60,14 +63,14 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func (c *Client) read(p []byte) (int, error) {
 	if began := time.Now(); c.waited < slowAfter {
-		defer time.AfterFunc(slowAfter-c.waited, c.cfg.Slow).Stop()
+		defer time.AfterFunc(slowAfter-c.waited, c.cfg.OnSlow).Stop()
 		defer func() { c.waited += time.Since(began) }()
 	}
 	defer c.moved()
 	return c.stream.Read(p)
 }
 
-// carry keeps the stream connected until it ends.
+// carry runs the resumable stream over conn, and redials whenever the connection is lost, until the stream ends.
 func (c *Client) carry(ctx context.Context, conn io.ReadWriteCloser) {
 	id := make([]byte, sessionIDBytes)
 	_, _ = rand.Read(id) // it never fails
@@ -75,24 +78,25 @@ func (c *Client) carry(ctx context.Context, conn io.ReadWriteCloser) {
 		switch code := model.CodeOf(err); {
 		case err == nil:
 			_, _ = conn.Write(id) // Carry meets the same error
-			c.stream.Carry(conn)
+			c.stream.RunOver(conn)
 		case code != model.CodeClusterUnavailable && code != model.CodeClusterTimeout:
 			c.stream.End(err)
 		}
-		// The pause grows with the outage.
-		if state := c.stream.State(); state.Err != nil || !wait.For(ctx, 250*time.Millisecond+state.Silent/30) {
+		// The pause before the next dial grows with the length of the outage.
+		if state := c.stream.State(); state.Err != nil || !wait.For(ctx, 250*time.Millisecond+state.SinceLastFrame/30) {
 			return
 		}
 	}
 }
 
-// watch ends a transfer that stands still. No total limits its time.
+// watch ends the session if the guard is unreachable, or the transfer makes no progress, for too long. There is no
+// limit on a transfer's total duration.
 func (c *Client) watch(ctx context.Context) {
 	for wait.For(ctx, 5*time.Second) {
 		switch state := c.stream.State(); {
-		case state.Silent > outagePatience:
+		case state.SinceLastFrame > disconnectTimeout:
 			c.stream.End(model.Errorf(model.CodeClusterUnavailable, "the guard has been out of reach for five minutes"))
-		case state.Still > stallPatience:
+		case state.SinceProgress > stallTimeout:
 			c.stream.End(model.Errorf(model.CodeClusterTimeout, "the transfer with the guard has stood still for ten minutes"))
 		}
 	}
@@ -124,20 +128,21 @@ func (c *Client) do(ctx context.Context, call func() error) error {
 
 // ask sends a request, and waits for a message of one kind.
 func (c *Client) ask(r request, kind byte) (message, error) {
-	if err := c.wire.tell(kindRequest, r); err != nil {
+	if err := c.wire.sendJSONAndFlush(kindRequest, r); err != nil {
 		return message{}, err
 	}
 	return c.wire.next(kind)
 }
 
-// Get returns the object with exactly this id. The shard must have Marks. admit is that of Export.
+// Get returns the object with exactly this id. shard.Marks must be true. admit is called before the object is held in
+// memory; see Export.ReserveMemory.
 func (c *Client) Get(ctx context.Context, shard Shard, id string, admit func(context.Context, int) error) (o model.Object, found bool, _ error) {
 	err := c.do(ctx, func() error {
 		m, err := c.ask(request{Op: opGet, Shard: shard, Span: Span{First: id, Last: id}}, kindLine)
 		if found = err == nil && m.size > 0; !found {
 			return err
 		}
-		line, err := (&Export{Admit: admit}).readLine(ctx, m)
+		line, err := (&Export{ReserveMemory: admit}).readLine(ctx, m)
 		if err == nil && (o.UnmarshalJSON(line) != nil || o.ID != id || o.Collection != "") {
 			return violation("another object than was asked for")
 		}
@@ -157,20 +162,21 @@ func (c *Client) List(ctx context.Context, shard Shard, span Span, limit int) (p
 			if i >= limit || !span.has(o.ID) {
 				return violation("a page with other objects than were asked for")
 			}
-			span.First = Following(o.ID)
+			span.First = NextID(o.ID)
 		}
 		return err
 	})
 	return page, err
 }
 
-// Digest returns the digest of a span, which the guard computes. It tells counted of its progress.
+// Digest returns the digest of the objects in span, which the guard computes. It reports progress by calling counted
+// with the number of further objects.
 func (c *Client) Digest(ctx context.Context, shard Shard, span Span, counted func(objects int)) (digest objects.Digest, _ error) {
 	err := c.do(ctx, func() error {
-		if err := c.wire.tell(kindRequest, request{Op: opDigest, Shard: shard, Span: span, Named: shard.Collection}); err != nil {
+		if err := c.wire.sendJSONAndFlush(kindRequest, request{Op: opDigest, Shard: shard, Span: span, Named: shard.Collection}); err != nil {
 			return err
 		}
-		for range mostObjects / rangeLines {
+		for range maxShardObjects / rangeLines {
 			m, err := c.wire.next(kindCounted, kindAnswer)
 			if err != nil {
 				return err
@@ -180,7 +186,7 @@ func (c *Client) Digest(ctx context.Context, shard Shard, span Span, counted fun
 			}
 			counted(rangeLines)
 		}
-		return violation("more than %d objects", mostObjects)
+		return violation("more than %d objects", maxShardObjects)
 	})
 	return digest, err
 }
@@ -190,8 +196,9 @@ func (c *Client) Import(ctx context.Context, shard Shard, batch []model.Object, 
 	return c.write(ctx, request{Op: opImport, Shard: shard, Count: len(batch), Overwrite: overwrite}, batch)
 }
 
-// Load has the guard run objects.Load. If the shard has Marks, the guard spools the objects that need it.
-func (c *Client) Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+// ImportUnverified has the guard run objects.ImportUnverified. If shard.Marks is true, the guard spools on the volume
+// the objects that the data grid's API cannot write.
+func (c *Client) ImportUnverified(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return c.write(ctx, request{Op: opLoad, Shard: shard, Count: len(batch)}, batch)
 }
 

@@ -9,15 +9,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// mostHashes limits the answer about a group, because any number of the class's own objects may lie in its span.
-const mostHashes = 8 * groupLines
+// maxGroupHashes limits the hashes in the guard's answer about one group of published objects. The limit is needed
+// because the group's id range may also contain any number of objects that the class wrote.
+const maxGroupHashes = 8 * groupLines
 
 var errSuperseded = errors.New("the site has had a newer delivery, from another leader or another control plane")
 
-// deliveries admits one delivery to a volume at a time, so that a deposed leader can't write between the batches of
-// its successor.
+// deliveries allows only one delivery of a publication to a volume at a time, so that a deposed leader can't write
+// between the batches of its successor.
 type deliveries struct {
-	// busy has an element during each write, and guards session, which has begun the last delivery.
+	// busy is a one-slot semaphore that is held during each write. It also guards session, which identifies the session
+	// that began the most recent delivery.
 	busy    chan struct{}
 	session *wire
 }
@@ -27,16 +29,17 @@ func (d *deliveries) lock() (unlock func()) {
 	return func() { <-d.busy }
 }
 
-// changeLedger begins or finishes a delivery, and returns the new ledger.
+// changeLedger records the beginning or the end of a delivery in the volume's Ledger, and returns the new ledger as
+// text.
 func (j *job) changeLedger() (string, error) {
 	defer j.deliveries.lock()()
 	ledger := ParseLedger(j.source.Ledger())
 	switch {
-	case j.Op == opBegin && j.Stamp >= ledger.Fence:
-		j.deliveries.session, ledger.Fence = j.wire, j.Stamp
-		ledger.Marks = slices.DeleteFunc(ledger.Marks, func(mark Mark) bool { return !slices.Contains(j.Keep, mark.ID) })
+	case j.Op == opBegin && j.Stamp >= ledger.HighestStamp:
+		j.deliveries.session, ledger.HighestStamp = j.wire, j.Stamp
+		ledger.Entries = slices.DeleteFunc(ledger.Entries, func(mark LedgerEntry) bool { return !slices.Contains(j.Keep, mark.ID) })
 	case j.Op == opFinish && j.deliveries.session == j.wire:
-		ledger.Marks = append(ledger.Marks, j.Mark)
+		ledger.Entries = append(ledger.Entries, j.Mark)
 	default:
 		return "", errSuperseded
 	}
@@ -48,10 +51,11 @@ func (j *job) merge(ctx context.Context, batch []model.Object) (model.ImportResu
 	if j.deliveries.session != j.wire {
 		return model.ImportResult{}, errSuperseded
 	}
-	return objects.Merge(ctx, j.grid, batch)
+	return objects.MergeEntries(ctx, j.grid, batch)
 }
 
-// importBatch keeps deliveries out while it overwrites, because it goes on after its node has died.
+// importBatch imports a batch. If it overwrites objects on a volume that has had deliveries, it ends the current
+// delivery and blocks new ones meanwhile, because the guard finishes the batch even if the requesting node has died.
 func (j *job) importBatch(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	if j.Overwrite && j.source.Ledger() != "" {
 		defer j.deliveries.lock()()
@@ -60,7 +64,8 @@ func (j *job) importBatch(ctx context.Context, batch []model.Object) (model.Impo
 	return objects.Import(ctx, j.grid, batch, j.Overwrite)
 }
 
-// compareGroups drops the errors of the files. The node then sends those objects, which only costs bytes.
+// compareGroups tells the node which groups of published objects differ from the stored objects. It ignores errors in
+// reading the files: the node then sends those objects again, which only costs bandwidth.
 func (j *job) compareGroups(ctx context.Context) error {
 	answers := make([]groupAnswer, len(j.Groups))
 	if files, err := j.source.Snapshot(ctx, j.Shard); err == nil {
@@ -69,7 +74,7 @@ func (j *job) compareGroups(ctx context.Context) error {
 			answers[i] = j.compareGroup(ctx, files, g)
 		}
 	}
-	return j.tell(kindAnswer, answers)
+	return j.sendJSONAndFlush(kindAnswer, answers)
 }
 
 func (j *job) compareGroup(ctx context.Context, files Snapshot, g group) (answer groupAnswer) {
@@ -81,11 +86,11 @@ func (j *job) compareGroup(ctx context.Context, files Snapshot, g group) (answer
 				entries[key] = value
 			}
 		}
-		if o.Exists && !o.InDoubt && len(entries) > 0 {
+		if o.Exists && !o.IsContentUncertain && len(entries) > 0 {
 			hash := entryHash(j.Salt, o.ID, entries)
 			sum, answer.Hashes = sum+hash, append(answer.Hashes, hash)
 		}
-		if len(answer.Hashes) == mostHashes {
+		if len(answer.Hashes) == maxGroupHashes {
 			return errEnough
 		}
 		return nil

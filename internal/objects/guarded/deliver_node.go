@@ -13,27 +13,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// groupLines is how many objects of a delivery are compared by one sum.
+// groupLines is how many objects of a publication are compared with one checksum during a delivery.
 const groupLines = 50
 
-// delivery is the part of a request that only the steps of a delivery have.
+// delivery holds the request fields that are used only to deliver a publication.
 type delivery struct {
-	// Stamp and Keep begin it, see Client.Begin. Mark ends it.
-	Stamp int64    `json:"stamp,omitempty"`
-	Keep  []string `json:"keep,omitempty"`
-	Mark  Mark     `json:"mark,omitzero"`
-	// Groups are to be compared in the entries with these sorted Keys.
+	// Stamp and Keep are the arguments of Client.BeginDelivery. Mark is the argument of Client.FinishDelivery.
+	Stamp int64       `json:"stamp,omitempty"`
+	Keep  []string    `json:"keep,omitempty"`
+	Mark  LedgerEntry `json:"mark,omitzero"`
+	// Groups lists the groups of objects that the guard compares. It compares only the entries whose keys are in Keys,
+	// which is sorted.
 	Keys   []string `json:"keys,omitempty"`
 	Groups []group  `json:"groups,omitempty"`
 }
 
-// group describes some consecutive objects of a file. Sum adds up their entryHash.
+// group describes a run of consecutive objects in a publication's file. Sum is the sum of their entryHash values.
 type group struct {
 	Span
 	Sum uint64 `json:"sum"`
 }
 
-// groupAnswer has the hashes of the objects in a group's span, unless their sum is the same.
+// groupAnswer is the guard's answer about one group. IsSame is true if the stored objects have the same sum. Otherwise
+// Hashes lists the hashes of the stored objects in the group's id range.
 type groupAnswer struct {
 	IsSame bool     `json:"same,omitempty"`
 	Hashes []uint64 `json:"hashes,omitempty"`
@@ -46,7 +48,7 @@ func entryHash(salt, id string, entries map[string]model.ObjectValue) uint64 {
 
 func (c *Client) changeLedger(ctx context.Context, op string, d delivery) (ledger string, _ error) {
 	err := c.do(ctx, func() error {
-		if err := c.wire.tell(kindRequest, request{Op: op, delivery: d}); err != nil {
+		if err := c.wire.sendJSONAndFlush(kindRequest, request{Op: op, delivery: d}); err != nil {
 			return err
 		}
 		text, err := c.wire.expect(kindAnswer, maxLedger)
@@ -56,13 +58,14 @@ func (c *Client) changeLedger(ctx context.Context, op string, d delivery) (ledge
 	return ledger, err
 }
 
-// Begin ends all other deliveries to the volume, and clears its marks, except those whose ids are in keep. The guard
-// refuses a stamp below one that the volume has seen.
-func (c *Client) Begin(ctx context.Context, stamp int64, keep []string) (ledger string, _ error) {
+// BeginDelivery starts the delivery of a publication, and ends all other deliveries to the volume. It removes all
+// entries from the volume's Ledger except those whose ids are in keep, and returns the new ledger. stamp is a fencing
+// token: the guard rejects a stamp lower than one that the volume has seen.
+func (c *Client) BeginDelivery(ctx context.Context, stamp int64, keep []string) (ledger string, _ error) {
 	return c.changeLedger(ctx, opBegin, delivery{Stamp: stamp, Keep: keep})
 }
 
-// Deliver has the guard run objects.Merge for those objects of a sorted batch that differ from the stored ones.
+// Deliver has the guard run objects.MergeEntries for those objects of a sorted batch that differ from the stored ones.
 func (c *Client) Deliver(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	r, keys, hashes := request{Op: opCompare, Shard: shard, Salt: rand.Text()}, map[string]model.ObjectValue{}, make([]uint64, len(batch))
 	for i, o := range batch {
@@ -76,7 +79,9 @@ func (c *Client) Deliver(ctx context.Context, shard Shard, batch []model.Object)
 	}
 	r.Keys = slices.Sorted(maps.Keys(keys))
 	var answers []groupAnswer
-	err := c.do(ctx, func() error { return cmp.Or(c.wire.tell(kindRequest, r), c.wire.expectJSON(kindAnswer, &answers)) })
+	err := c.do(ctx, func() error {
+		return cmp.Or(c.wire.sendJSONAndFlush(kindRequest, r), c.wire.expectJSON(kindAnswer, &answers))
+	})
 	if err != nil || len(answers) != len(r.Groups) {
 		return model.ImportResult{}, cmp.Or(err, violation("a comparison of other objects than were asked for"))
 	}
@@ -92,7 +97,8 @@ func (c *Client) Deliver(ctx context.Context, shard Shard, batch []model.Object)
 	return c.write(ctx, request{Op: opMerge, Shard: shard, Count: len(differing)}, differing)
 }
 
-// Finish sets the mark of the delivery that this session has begun, once its writes are on the disk.
-func (c *Client) Finish(ctx context.Context, mark Mark) (ledger string, _ error) {
+// FinishDelivery completes the delivery that this session has begun. The guard adds mark to the volume's Ledger once
+// the delivery's writes are on disk, and returns the new ledger.
+func (c *Client) FinishDelivery(ctx context.Context, mark LedgerEntry) (ledger string, _ error) {
 	return c.changeLedger(ctx, opFinish, delivery{Mark: mark})
 }

@@ -26,7 +26,7 @@ func (g grid) Set(_ context.Context, o model.Object) error {
 
 func (w *world) connect() *Client {
 	conn, _ := w.dial(w.Context())
-	c := Connect(conn, Config{Redial: w.dial, Slow: func() {}})
+	c := Connect(conn, Config{Redial: w.dial, OnSlow: func() {}})
 	w.Cleanup(func() { c.Close() })
 	return c
 }
@@ -46,7 +46,7 @@ func TestADeliverySendsOnlyDifferences(t *testing.T) {
 		}
 		batch[0].Entries["v"], batch[596].Entries["v"] = model.ObjectValue{Data: []byte("2")}, model.ObjectValue{}
 		c := w.connect()
-		if _, err := c.Begin(w.Context(), 1, nil); err != nil {
+		if _, err := c.BeginDelivery(w.Context(), 1, nil); err != nil {
 			w.Fatal(err)
 		}
 		result, err := c.Deliver(w.Context(), shards[0], batch)
@@ -58,23 +58,23 @@ func TestADeliverySendsOnlyDifferences(t *testing.T) {
 
 func TestAGuardTakesOnlyTheNewestDelivery(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.ledger = Ledger{Marks: []Mark{{ID: "kept"}, {ID: "cleared"}}}.text()
+		w.ledger = Ledger{Entries: []LedgerEntry{{ID: "kept"}, {ID: "cleared"}}}.text()
 		ctx, writer, finisher, newest := w.Context(), w.connect(), w.connect(), w.connect()
 		for _, c := range []*Client{writer, finisher, newest} {
-			if _, err := c.Begin(ctx, 2, []string{"kept"}); err != nil {
+			if _, err := c.BeginDelivery(ctx, 2, []string{"kept"}); err != nil {
 				w.Fatal(err)
 			}
 		}
 		_, written := writer.Deliver(ctx, shards[0], []model.Object{{ID: "a"}})
-		_, finished := finisher.Finish(ctx, Mark{ID: "old"})
-		_, begun := w.connect().Begin(ctx, 1, nil)
+		_, finished := finisher.FinishDelivery(ctx, LedgerEntry{ID: "old"})
+		_, begun := w.connect().BeginDelivery(ctx, 1, nil)
 		for i, err := range []error{written, finished, begun} {
 			if err == nil || !strings.Contains(err.Error(), "newer delivery") {
 				w.Errorf("step %d: got %v", i, err)
 			}
 		}
-		_, err := newest.Finish(ctx, Mark{ID: "new"})
-		if !slices.EqualFunc(ParseLedger(w.ledger).Marks, []string{"kept", "new"}, func(m Mark, id string) bool { return m.ID == id }) {
+		_, err := newest.FinishDelivery(ctx, LedgerEntry{ID: "new"})
+		if !slices.EqualFunc(ParseLedger(w.ledger).Entries, []string{"kept", "new"}, func(m LedgerEntry, id string) bool { return m.ID == id }) {
 			w.Errorf("got %v, and the ledger %s", err, w.ledger)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// export sends how a shard differs from the node's base.
+// export sends the differences between a shard and the node's base, the earlier export that the node already has.
 func (j *job) export(ctx context.Context) error {
 	if len(j.Ranges) == 0 || j.Ranges[len(j.Ranges)-1].Last != "" {
 		return violation("the ranges do not cover all ids")
@@ -31,13 +31,14 @@ func (j *job) export(ctx context.Context) error {
 	if err := j.verify(ctx, append(vanished, j.drawn.ids...)); err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, position)
+	return j.sendJSONAndFlush(kindAnswer, position)
 }
 
-// compareRanges says of each range whether it differs, and returns those that do.
+// compareRanges tells the node, for each id range, whether the shard's lines differ from the node's checksum. It
+// returns the indexes of the ranges that differ.
 func (j *job) compareRanges(ctx context.Context) (differing []int, _ error) {
 	at, hash := 0, sha256.New()
-	// judgeBefore ends the ranges before an id, or all of them.
+	// judgeBefore sends the result for each range that ends before id, or for all remaining ranges if all is true.
 	judgeBefore := func(id string, all bool) (err error) {
 		for ; err == nil && at < len(j.Ranges) && (all || j.Ranges[at].endsBefore(id)); at++ {
 			if bytes.Equal(hash.Sum(nil), j.Ranges[at].Sum) {
@@ -66,7 +67,8 @@ func (j *job) compareRanges(ctx context.Context) (differing []int, _ error) {
 
 func (r idRange) endsBefore(id string) bool { return r.Last != "" && r.Last < id }
 
-// sendRange sends the lines of a range that the node lacks, and the places of the others in its base.
+// sendRange sends the lines of range i that the node lacks. For the lines that the node has, it sends only their
+// indexes within the range of the node's earlier export.
 func (j *job) sendRange(ctx context.Context, i int) error {
 	places, err := j.readPlaces(j.Ranges[i])
 	if err != nil {
@@ -107,7 +109,8 @@ func (j *job) sendRange(ctx context.Context, i int) error {
 	return cmp.Or(endStretch(), j.send(kindSum, hash.Sum(nil)))
 }
 
-// readPlaces returns the places of the node's lines in a range, by their short hashes.
+// readPlaces receives the short hashes of the node's lines in a range, and returns a map from each hash to the line's
+// index in the range.
 func (j *job) readPlaces(r idRange) (map[[shortHashBytes]byte]int, error) {
 	if r.Count == 0 {
 		return nil, nil

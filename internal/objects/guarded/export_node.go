@@ -14,30 +14,35 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// mostMissing unreadable objects end an export, so that a site can't name them for ever.
-const mostMissing = 1000
+// maxUnreadableObjects is how many unreadable objects a guard may report for one shard before the export fails, so that
+// a site can't keep reporting them forever.
+const maxUnreadableObjects = 1000
 
 // Export is the node's side of one export. All fields but Prefix, Base and Spool are required.
 type Export struct {
-	// Shards are in the order of the file. The lines of the collection Unnamed do not name it.
-	Shards          []Shard
-	Unnamed, Prefix string
-	Base            objects.Base
-	// Spool is that of objects.Output.
+	// Shards lists the shards in the order of the export file. DefaultCollection is the collection whose name is
+	// omitted from the lines. Prefix limits the export to ids with that prefix.
+	Shards                    []Shard
+	DefaultCollection, Prefix string
+	Base                      objects.BaseExports
+	// Spool copies a large line to a temporary file while it arrives; see objects.Output.Spool.
 	Spool func(line io.Reader) (io.ReadCloser, error)
-	// Line adds the line that write writes. Lacks is told of an object that can't be read.
-	Line  func(write func(io.Writer) error) error
-	Lacks func(collection string, partition uint32, id, why string)
-	// Admit is asked before a line that takes so many bytes is held in memory.
-	Admit func(ctx context.Context, bytes int) error
+	// WriteLine adds one line to the export; the callback write produces the line. OnUnreadable is called for each
+	// object that can't be read.
+	WriteLine    func(write func(io.Writer) error) error
+	OnUnreadable func(collection string, partition uint32, id, why string)
+	// ReserveMemory is called before a line that needs this many bytes is held in memory. It may block, or fail the
+	// export.
+	ReserveMemory func(ctx context.Context, bytes int) error
 
-	// Each step reads the base at its own pace.
+	// The three stages of an export (checksums of ranges, hashes of lines, and copying of lines) each read the earlier
+	// exports at their own pace, so each has its own cursor.
 	summing, hashing, copying *baseCursor
 	position                  objects.Position
 }
 
 func (e *Export) named(shard Shard) string {
-	if shard.Collection == e.Unnamed {
+	if shard.Collection == e.DefaultCollection {
 		return ""
 	}
 	return shard.Collection
@@ -54,7 +59,7 @@ func (e *Export) openBase() *baseCursor {
 	return c
 }
 
-// Export adds the lines of one of an export's shards, which must come in their order.
+// Export writes the lines of the shard e.Shards[shard] to the export e. The shards must be exported in order.
 func (c *Client) Export(ctx context.Context, e *Export, shard int) error {
 	if e.summing == nil {
 		e.summing, e.hashing, e.copying = e.openBase(), e.openBase(), e.openBase()
@@ -78,7 +83,7 @@ func (c *Client) Export(ctx context.Context, e *Export, shard int) error {
 		}
 		hashing.Wait()
 		var at reached
-		if err := cmp.Or(r.tell(kindVanished, r.vanished.ids), r.expectJSON(kindAnswer, &at)); err != nil {
+		if err := cmp.Or(r.sendJSONAndFlush(kindVanished, r.vanished.ids), r.expectJSON(kindAnswer, &at)); err != nil {
 			return err
 		}
 		e.reach(r.Shard, at)
@@ -95,7 +100,8 @@ func (e *Export) reach(shard Shard, at reached) {
 	}
 }
 
-// Position returns that of a whole export. Its epoch is empty unless all shards were in the same one.
+// Position returns the position in the volume's write history that the finished export has reached. Its epoch is empty
+// unless all shards were in the same epoch.
 func (e *Export) Position() objects.Position {
 	if len(e.position.Shards) != len(e.Shards) {
 		return objects.Position{}
@@ -103,26 +109,29 @@ func (e *Export) Position() objects.Position {
 	return e.position
 }
 
-// receiver builds the lines of one shard from the base and from what the guard sends.
+// receiver rebuilds the export lines of one shard from the node's earlier export (the base) and the differences that
+// the guard sends.
 type receiver struct {
 	*wire
 	request
 	e *Export
-	// at is the shard's place in the export, and place has the members that name it.
+	// at is the shard's index in the export. place holds the raw JSON members with which a line gives the shard's
+	// collection and partition.
 	at    int
 	place string
 	// last is the id of the last line.
 	last     string
 	vanished sample
 	missing  int
-	// sum hashes the lines of the present range. passed counts those of the base that are behind it.
+	// sum hashes the output lines of the current range. passed counts the lines of that range in the earlier export
+	// that have been copied or skipped.
 	sum    hash.Hash
 	passed int
 }
 
 // compare returns which ranges differ.
 func (r *receiver) compare() (differs []bool, _ error) {
-	if err := r.tell(kindRequest, r.request); err != nil {
+	if err := r.sendJSONAndFlush(kindRequest, r.request); err != nil {
 		return nil, err
 	}
 	for range r.Ranges {
@@ -135,7 +144,8 @@ func (r *receiver) compare() (differs []bool, _ error) {
 	return differs, nil
 }
 
-// sendHashes drops its errors, because the receiving meets their cause too.
+// sendHashes sends the short hash of each line that the node has in the differing ranges. It ignores errors, because
+// the receiving goroutine runs into the same failure.
 func (r *receiver) sendHashes(differs []bool) {
 	take, skipped := func(w io.Writer) error { return r.e.hashing.take(r.at, w) }, 0
 	for i, own := range r.Ranges {
@@ -173,7 +183,7 @@ func (r *receiver) receiveRange(ctx context.Context, i int, differs bool) (err e
 	return err
 }
 
-// receiveChanges returns the guard's sum of a range.
+// receiveChanges receives and applies the differences in range i, and returns the guard's checksum of that range.
 func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 	for span := r.span(i); ; {
 		m, err := r.next(kindLine, kindKeep, kindMissing, kindSum)
@@ -191,10 +201,10 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 		default:
 			var o missing
 			if err = m.decode(&o); err == nil {
-				r.e.Lacks(r.Shard.Collection, r.Shard.Partition, o.ID, printable(o.Why))
+				r.e.OnUnreadable(r.Shard.Collection, r.Shard.Partition, o.ID, printable(o.Why))
 			}
-			if r.missing++; r.missing > mostMissing {
-				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s)", mostMissing, o.ID, printable(o.Why))
+			if r.missing++; r.missing > maxUnreadableObjects {
+				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s)", maxUnreadableObjects, o.ID, printable(o.Why))
 			}
 		}
 		if err != nil {
@@ -203,24 +213,25 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 	}
 }
 
-// drop passes over the lines of the base before a place in the range. With the id of a new line, it stops after that id.
+// drop skips lines of the earlier export up to the index before in the current range. If id, the id of a new line, is
+// not empty, drop skips no line with a greater id. Skipped ids other than id are sampled as vanished.
 func (r *receiver) drop(before int, id string) {
 	for base := r.e.copying; r.passed < before && base.peek(r.at) && (id == "" || base.id <= id); r.passed++ {
-		if base.id != id && objects.Addressable(base.id) {
+		if base.id != id && objects.IsAddressable(base.id) {
 			r.vanished.add(base.id)
 		}
 		_ = base.copyLine(io.Discard) // half a line is dropped as well
 	}
 }
 
-// keep copies lines of the base.
+// keep copies a stretch of unchanged lines in range i from the earlier export to the output.
 func (r *receiver) keep(i int, kept stretch) error {
 	if kept.First < r.passed || kept.Count < 1 || kept.Count > r.Ranges[i].Count-kept.First {
 		return errBaseEnds
 	}
 	copyLine := func(w io.Writer) error { return r.e.copying.take(r.at, io.MultiWriter(w, r.sum)) }
 	for r.drop(kept.First, ""); r.passed < kept.First+kept.Count; r.passed++ {
-		if err := r.e.Line(copyLine); err != nil {
+		if err := r.e.WriteLine(copyLine); err != nil {
 			return err
 		}
 	}
@@ -228,7 +239,8 @@ func (r *receiver) keep(i int, kept stretch) error {
 	return nil
 }
 
-// receiveLine takes a new line of a range that has so many in the base.
+// receiveLine validates a new line from the guard, and writes it to the output. inBase is the number of lines that the
+// current range has in the earlier export.
 func (r *receiver) receiveLine(ctx context.Context, m message, span Span, inBase int) error {
 	line, err := r.e.readLine(ctx, m)
 	if err != nil {
@@ -246,10 +258,11 @@ func (r *receiver) receiveLine(ctx context.Context, m message, span Span, inBase
 	r.drop(inBase, o.ID)
 	r.last = o.ID
 	r.sum.Write(line)
-	return r.e.Line(writing(line))
+	return r.e.WriteLine(writing(line))
 }
 
-// readLine asks for the memory of a large line only once all of it has arrived, if it can.
+// readLine reads the line in message m. If Spool is set, a large line is first written to disk, so that memory is
+// reserved only after the whole line has arrived.
 func (e *Export) readLine(ctx context.Context, m message) ([]byte, error) {
 	size := min(m.size, model.MaxObjectLineBytes)
 	if size > maxMessage && e.Spool != nil {
@@ -260,12 +273,12 @@ func (e *Export) readLine(ctx context.Context, m message) ([]byte, error) {
 		defer arrived.Close()
 		m.in = arrived
 	}
-	if err := e.Admit(ctx, int(size)); err != nil {
+	if err := e.ReserveMemory(ctx, int(size)); err != nil {
 		return nil, err
 	}
 	line, err := m.read(size)
 	if err != nil {
 		return nil, err
 	}
-	return line, e.Admit(ctx, model.EstimateObjectSize(line))
+	return line, e.ReserveMemory(ctx, model.EstimateObjectSize(line))
 }

@@ -74,10 +74,10 @@ func TestFilesAreComparedWithTheDataGrid(t *testing.T) {
 				w.Errorf("an object %s, and the export does not blame the files", name)
 			}
 		}
-		stored.InDoubt = true
+		stored.IsContentUncertain = true
 		files[id] = stored
 		w.wantExact("in the middle of a write", plenty)
-		stored.Exists, stored.IsSalvaged = false, true
+		stored.Exists, stored.IsExistenceUncertain = false, true
 		files[id] = stored
 		w.wantExact("after a deletion that failed on a full disk", plenty)
 
@@ -105,7 +105,7 @@ func TestUnreadableObjectsAreNamed(t *testing.T) {
 func TestMarkedLines(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.put("b0", `"A\`+strings.Repeat("\x01", model.MaxExactIDBytes-3), 10_000)
-		reused := Stored{Object: model.Object{ID: "cart", Entries: map[string]model.ObjectValue{"n": {Data: []byte("1")}}}, EntryCount: 1, InDoubt: true}
+		reused := Stored{Object: model.Object{ID: "cart", Entries: map[string]model.ObjectValue{"n": {Data: []byte("1")}}}, EntryCount: 1, IsContentUncertain: true}
 		w.files["a0"]["cart"], w.files["b0"]["cart"] = reused, reused
 		first := w.export()
 		if !strings.HasSuffix(first.text, `"exact_id":true}`+"\n"+`{"id":"cart","collection":"b","entries":{"n":1},"hidden":true}`+"\n"+`{"count":3}`+"\n") {
@@ -117,9 +117,9 @@ func TestMarkedLines(t *testing.T) {
 		for _, id := range []string{"", strings.Repeat("x", model.MaxExactIDBytes+1)} {
 			w.files["b0"][id] = Stored{Object: model.Object{ID: id}, Exists: true, EntryCount: 1}
 		}
-		w.files["b0"]["before-zero"] = Stored{Object: model.Object{ID: "before-zero"}, IsContinued: true}
+		w.files["b0"]["before-zero"] = Stored{Object: model.Object{ID: "before-zero"}, HasZeroByteExtension: true}
 		last := w.export(first.text)
-		if left, is := errors.AsType[*objects.LeftOutError](last.err); !is || left.Count != 3 || last.text != first.text {
+		if left, is := errors.AsType[*objects.UnreadableObjectsError](last.err); !is || left.Count != 3 || last.text != first.text {
 			w.Errorf("got %v", last.err)
 		}
 	})
@@ -142,10 +142,10 @@ func TestOutages(t *testing.T) {
 		for _, outage = range []time.Duration{2 * time.Minute, time.Hour} {
 			w.isShort.Store(outage < time.Hour)
 			began, err := time.Now(), w.export().err
-			if model.CodeOf(err) != model.CodeClusterUnavailable || time.Since(began) > outagePatience+time.Minute {
+			if model.CodeOf(err) != model.CodeClusterUnavailable || time.Since(began) > disconnectTimeout+time.Minute {
 				w.Errorf("with an outage of %v: got %v after %v", outage, err, time.Since(began))
 			}
-			if <-time.After(5 * time.Second); w.server.Idle() == 0 {
+			if <-time.After(5 * time.Second); w.server.IdleTime() == 0 {
 				w.Errorf("with an outage of %v: the guard keeps a session", outage)
 			}
 		}
@@ -173,7 +173,7 @@ func TestASiteMayLie(t *testing.T) {
 			w.serve = func(conn io.ReadWriteCloser) {
 				stream, sum := resumable.New(), sha256.New()
 				_, _ = io.ReadFull(conn, make([]byte, sessionIDBytes))
-				go stream.Carry(conn)
+				go stream.RunOver(conn)
 				liar := newWire(stream, stream)
 				for range shards {
 					_ = liar.send(kindDiffers, nil)
@@ -181,7 +181,7 @@ func TestASiteMayLie(t *testing.T) {
 						sum.Write([]byte(messages[0][1:]))
 						_ = liar.send(messages[0][0], []byte(messages[0][1:]))
 					}
-					_ = cmp.Or(liar.send(kindSum, sum.Sum(nil)), liar.tell(kindAnswer, nil))
+					_ = cmp.Or(liar.send(kindSum, sum.Sum(nil)), liar.sendJSONAndFlush(kindAnswer, nil))
 				}
 			}
 			if err := w.export().err; !strings.Contains(fmt.Sprintf("%s: %v", model.CodeOf(err), err), want) {

@@ -20,11 +20,12 @@ type job struct {
 	noting     *sync.Mutex
 	grid       objects.Shard
 	files      Snapshot
-	// drawn has some of the ids that were read.
+	// drawn is a random sample of the ids that were read from the files, to be verified against the data grid.
 	drawn sample
 }
 
-// isObject reports whether the node counts what the files hold under an id as an object.
+// isObject reports whether the data stored under an id counts as an object for this request. A deleted id that has
+// entries again counts only if Shard.Marks is true.
 func (j *job) isObject(o Stored) bool { return o.Exists || o.EntryCount > 0 }
 
 func (j *job) list(ctx context.Context) error {
@@ -40,7 +41,7 @@ func (j *job) list(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, page)
+	return j.sendJSONAndFlush(kindAnswer, page)
 }
 
 // get answers with the line of the only id in the span, or with nothing.
@@ -62,19 +63,20 @@ func (j *job) get(ctx context.Context) error {
 func (j *job) each(ctx context.Context, span Span, visit func(o model.Object, why string) error) error {
 	return scan(ctx, j.files, span, func(o Stored) error {
 		err := j.read(ctx, o, visit)
-		if err == nil && o.IsContinued {
+		if err == nil && o.HasZeroByteExtension {
 			return visit(model.Object{ID: o.ID}, "a longer id has a zero byte at this place")
 		}
 		return err
 	})
 }
 
-// read is each for one id.
+// read passes one stored object to visit, or passes its id and the reason why it can't be read. It skips an id that
+// holds no object.
 func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why string) error) error {
-	isAddressable, isObject := objects.Addressable(o.ID), j.isObject(o)
+	isAddressable, isObject := objects.IsAddressable(o.ID), j.isObject(o)
 	o.ExactID, o.Hidden = !isAddressable, isObject && !o.Exists
 	switch badID := model.CheckExactID(o.ID); {
-	case !isObject && !(o.IsSalvaged && isAddressable):
+	case !isObject && !(o.IsExistenceUncertain && isAddressable):
 		return nil
 	case badID != nil && o.EntryCount == 0: // nothing can delete such an id, but a module can delete its entries
 		return nil
@@ -83,7 +85,7 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 	case o.IsTooLarge:
 		return visit(o.Object, fmt.Sprintf("the object has more than %d bytes", model.MaxObjectBytes))
 	case o.ExactID: // the data grid would answer for another id
-	case o.InDoubt:
+	case o.IsContentUncertain:
 		served, isServed, err := j.grid.Get(ctx, o.ID, model.MaxObjectBytes)
 		if err != nil || !isServed && !o.Hidden {
 			return err
@@ -92,7 +94,8 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 			o.Object = served
 		}
 	case j.drawn.add(o.ID) == 1:
-		// Another encoding shows here, before the node has taken any line.
+		// Verify the first object at once, so that a change in the platform's file encoding is detected before the node
+		// has received any line.
 		if err := j.verify(ctx, []string{o.ID}); err != nil {
 			return err
 		}
@@ -115,7 +118,7 @@ func (j *job) digest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, digest)
+	return j.sendJSONAndFlush(kindAnswer, digest)
 }
 
 func (j *job) write(ctx context.Context) (err error) {
@@ -143,20 +146,20 @@ func (j *job) write(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, result)
+	return j.sendJSONAndFlush(kindAnswer, result)
 }
 
-// load writes a batch of a restore. It spools the objects that no call can write.
+// load writes a batch of a restore. Objects that the data grid's API cannot write are spooled on the volume instead.
 func (j *job) load(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	var called, spooled []model.Object
 	for _, o := range batch {
-		if objects.NeedsSpool(o) {
+		if objects.IsUnwritableViaAPI(o) {
 			spooled = append(spooled, o)
 		} else {
 			called = append(called, o)
 		}
 	}
-	result, err := objects.Load(ctx, j.grid, called)
+	result, err := objects.ImportUnverified(ctx, j.grid, called)
 	if err == nil && len(spooled) > 0 {
 		result.Written, err = result.Written+len(spooled), j.source.Spool(j.Shard, spooled)
 	}

@@ -2,30 +2,35 @@ package guarded
 
 import "encoding/json"
 
-// maxLedger has room for the marks of model.MaxPublications.
+// maxLedger is the maximum size of an encoded Ledger, in bytes. It has room for model.MaxPublications entries.
 const maxLedger = 6 << 10
 
-// Mark says that a volume has one version of a publication.
-type Mark struct {
-	// ID identifies the version on this volume. Stamp orders the versions of a Name, and Version is for people.
+// LedgerEntry records that one version of a publication has been completely delivered to a volume.
+type LedgerEntry struct {
+	// ID identifies the delivered version on this volume. Name is the publication's name. Stamp increases with each
+	// version and orders the versions, and Version is the number shown to users.
 	ID      string `json:"id"`
 	Stamp   int64  `json:"stamp"`
 	Name    string `json:"name"`
 	Version uint64 `json:"version"`
-	// Skipped counts the objects that the class had deleted. Places has the indexes of the first ones in the file.
-	// Viewers can read a mark, so it has no ids.
-	Skipped int   `json:"skipped,omitempty"`
-	Places  []int `json:"places,omitempty"`
+	// Skipped counts the published objects that were not written because the class had deleted them. SkippedIndexes
+	// gives the positions of the first few in the publication's file. It holds no object ids, because users with the
+	// viewer role can read the ledger.
+	Skipped        int   `json:"skipped,omitempty"`
+	SkippedIndexes []int `json:"places,omitempty"`
 }
 
-// Ledger is what a volume remembers of deliveries. Its guard reports it as model.UnitDisk.Published.
+// Ledger is a volume's record of the publications that were delivered to it. The guard reports it as
+// model.UnitDisk.Published.
 type Ledger struct {
-	// Fence is the highest stamp that a delivery has had, or 0 if none has begun.
-	Fence int64  `json:"fence"`
-	Marks []Mark `json:"marks,omitempty"`
+	// HighestStamp is the highest stamp with which a delivery has begun, or 0 if none has. It is a fencing token: the
+	// guard rejects a delivery with a lower stamp.
+	HighestStamp int64         `json:"fence"`
+	Entries      []LedgerEntry `json:"marks,omitempty"`
 }
 
-// ParseLedger returns an empty ledger for a text that is missing or damaged, so all is delivered again.
+// ParseLedger decodes a ledger. It returns an empty ledger if the text is empty or damaged, so that all publications
+// are delivered again.
 func ParseLedger(text string) (l Ledger) {
 	if json.Unmarshal([]byte(text), &l) != nil {
 		return Ledger{}
@@ -38,12 +43,12 @@ func (l Ledger) text() string {
 	return string(text)
 }
 
-// Mark returns the mark of a publication, or the zero value.
-func (l Ledger) Mark(name string) Mark {
-	for _, mark := range l.Marks {
+// EntryFor returns the entry of the named publication, or the zero value.
+func (l Ledger) EntryFor(name string) LedgerEntry {
+	for _, mark := range l.Entries {
 		if mark.Name == name {
 			return mark
 		}
 	}
-	return Mark{}
+	return LedgerEntry{}
 }

@@ -1,10 +1,11 @@
 // Package guarded moves objects between a node and the guard of a volume, which reads them from the data grid's files.
 // The guard and the simulator run a [Server], and a node has a [Client] for each request. ../DESIGN.md has the steps.
 //
-// The protocol and the form of the hashed lines are frozen, because guards outlive releases: later ones may only add.
-// A site may lie, so the client bounds and parses all that it takes.
+// The protocol and the format of the hashed lines are frozen, because a guard may keep running after the nodes are
+// upgraded. Later releases may only add to them. A site is not trusted, so the client limits the size of everything
+// that it receives, and validates it.
 //
-// Goroutines: Client.Close and Server.Close wait for theirs.
+// Goroutines: Client.Close and Server.Close wait for the goroutines that the client or server has started.
 package guarded
 
 import (
@@ -17,19 +18,22 @@ import (
 )
 
 // A connection begins with the id of its session, and then carries that session's resumable stream. Each direction of
-// the stream is compressed, and has messages: a kind, a length, and so many bytes.
+// the stream is compressed, and consists of messages. A message is a kind byte, a length, and a payload of that length.
 const (
-	// From the node: a request, the short hashes of a range's lines, and the ids that have vanished.
+	// The node sends these kinds: a request, the short hashes of the lines in an id range, and a sample of the ids that
+	// have vanished since its earlier export.
 	kindRequest, kindHashes, kindVanished = 'Q', 'H', 'V'
-	// From the guard: an answer, or the failure that ends the session.
+	// The guard sends these kinds: the answer to a request, or a failure that ends the session.
 	kindAnswer, kindFailure = 'A', 'F'
-	// From the guard, about a range: it is the same, it differs, and the sum that ends its lines.
+	// The guard sends these kinds about an id range of an export: the range is unchanged, the range differs, and the
+	// checksum that follows the last line of a differing range.
 	kindSame, kindDiffers, kindSum = '=', '!', 'S'
-	// From the guard, about lines: keep some of the node's, one can't be read, and so many more are counted.
+	// The guard sends these kinds about objects: the node should keep some lines of its earlier export, an object can't
+	// be read, and a digest has covered another rangeLines objects.
 	kindKeep, kindMissing, kindCounted = 'K', 'M', 'C'
-	// In both directions: the line of an object.
+	// kindLine carries the JSON line of one object. Both sides send it.
 	kindLine = 'L'
-	// From the guard, among changes: the line of an object that is deleted.
+	// kindDeleted carries the line of a deleted object. The guard sends it when it reports changes.
 	kindDeleted = 'D'
 )
 
@@ -39,39 +43,42 @@ const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "expo
 // opChanges reads the changes of a shard.
 const opChanges = "changes"
 
-// These are the steps of a delivery.
+// These operations are the steps of delivering a publication.
 const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"
 
 const (
 	sessionIDBytes = 16
-	// shortHashBytes of a line's salted SHA-256 stand for it within its range. The range's sum notices a collision.
+	// shortHashBytes is how many bytes of a line's salted SHA-256 identify the line within its range. The checksum of
+	// the whole range detects a collision.
 	shortHashBytes = 6
-	// maxMessage limits all messages but lines, pages and requests.
+	// maxMessage is the size limit of all messages except object lines, listing pages and requests.
 	maxMessage = 1 << 20
 	// maxQuotedID is the length of the longest id with the longest escapes. maxPage has room for a listing of such ids.
 	maxQuotedID = 6 * model.MaxExactIDBytes
 	maxPage     = maxMessage + model.MaxObjectsPerRequest*maxQuotedID
-	// history is how far the compression looks back.
+	// history is the zstd window size, in bytes.
 	history = 512 << 10
 	// flushEvery is how long a message may wait for further ones.
 	flushEvery = time.Second
-	// A session ends if the other end is not heard for outagePatience, or if no bytes move for stallPatience.
-	outagePatience, stallPatience = 5 * time.Minute, 10 * time.Minute
+	// A session ends if nothing is received from the other end for disconnectTimeout, or if the transfer makes no
+	// progress for stallTimeout.
+	disconnectTimeout, stallTimeout = 5 * time.Minute, 10 * time.Minute
 )
 
 // ErrUnreadable is the cause of an error if the guard can't read the files, or if they contradict the data grid.
 var ErrUnreadable = errors.New("the guard cannot read the data grid's files")
 
-// Shard locates a shard for its guard.
+// Shard tells a guard which shard a request is about, and where to find it.
 type Shard struct {
 	Collection string `json:"collection"`
 	Partition  uint32 `json:"partition"`
-	// Folder has its files. Port is that of the data grid, and Process changes when that restarts.
+	// Folder is the directory with the shard's files. Port is the data grid's port. Process identifies the data grid's
+	// process, and changes when it restarts.
 	Folder  string `json:"folder"`
 	Port    int64  `json:"port"`
 	Process string `json:"process"`
-	// WasFull means that the volume has been full, so a journal may be torn.
-	WasFull bool `json:"was_full,omitempty"`
+	// VolumeWasFull means that the volume has been full, so a journal may be torn.
+	VolumeWasFull bool `json:"was_full,omitempty"`
 	// Marks is always true. Without it, a guard of the previous release leaves out the objects of model.Object.IsMarked.
 	Marks bool `json:"marks,omitempty"`
 }
@@ -83,21 +90,23 @@ type request struct {
 	// Count is the size of a page, or the number of lines that follow.
 	Count     int  `json:"count,omitempty"`
 	Overwrite bool `json:"overwrite,omitempty"`
-	// Named is the collection that the lines of an export name. Ranges cover all ids, and describe the node's base.
+	// Named is the collection name to put in the lines of an export, or "" to omit it. Ranges describes the node's
+	// earlier export, and covers all ids.
 	Named  string    `json:"named,omitempty"`
 	Ranges []idRange `json:"ranges,omitempty"`
 	Salt   string    `json:"salt,omitempty"`
-	// These are of an objects.ChangeRead.
+	// Epoch, After and Begins are the arguments of a read of changes; see objects.ChangeRead.
 	Epoch  string `json:"epoch,omitempty"`
 	After  uint64 `json:"after,omitempty"`
 	Begins bool   `json:"begins,omitempty"`
 	delivery
 }
 
-// idRange has the ids after those of its predecessor, up to Last. The last range has no Last.
+// idRange covers the ids after the previous range's Last, up to and including its own Last. The final range has an
+// empty Last, and no upper bound.
 type idRange struct {
 	Last string `json:"last,omitempty"`
-	// Count and Sum are the number and the SHA-256 of the node's lines.
+	// Count is the number of lines that the node's earlier export has in this range, and Sum is their SHA-256.
 	Count int    `json:"count,omitempty"`
 	Sum   []byte `json:"sum,omitempty"`
 }
@@ -106,31 +115,32 @@ type idRange struct {
 func (r *request) span(i int) Span {
 	span := Span{Prefix: r.Prefix, Last: r.Ranges[i].Last}
 	if i > 0 {
-		span.First = Following(r.Ranges[i-1].Last)
+		span.First = NextID(r.Ranges[i-1].Last)
 	}
 	return span
 }
 
-// stretch is the message kindKeep: some consecutive lines of a range in the node's base.
+// stretch is the payload of a kindKeep message. It selects consecutive lines within one range of the node's earlier
+// export.
 type stretch struct {
 	First int `json:"first"`
 	Count int `json:"count"`
 }
 
-// missing is the message kindMissing.
+// missing is the payload of a kindMissing message: an object that can't be read, and why.
 type missing struct {
 	ID  string `json:"id"`
 	Why string `json:"why"`
 }
 
-// failure is the message kindFailure.
+// failure is the payload of a kindFailure message.
 type failure struct {
 	Code       model.Code `json:"code"`
 	Message    string     `json:"message"`
 	Unreadable bool       `json:"unreadable,omitempty"`
 }
 
-// shortHash hashes the line that write writes.
+// shortHash returns the truncated, salted SHA-256 of the line that the callback write produces.
 func shortHash(salt string, write func(io.Writer) error) ([shortHashBytes]byte, error) {
 	hash := sha256.New()
 	hash.Write([]byte(salt))

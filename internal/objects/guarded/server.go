@@ -18,57 +18,68 @@ import (
 const (
 	// maxSessions bounds the memory of a server.
 	maxSessions = 16
-	// mostObjects limits a shard, and maxRequest has room for their ranges.
-	mostObjects, maxRequest = 100_000_000, 32 << 20
-	// shortPatience takes the place of outagePatience while room is short. It outlasts a new connection of the agent.
-	shortPatience = time.Minute
+	// maxShardObjects limits the number of objects in a shard. maxRequest is the size limit of a request, and has room
+	// for the id ranges of that many objects.
+	maxShardObjects, maxRequest = 100_000_000, 32 << 20
+	// lowDiskDisconnectTimeout replaces disconnectTimeout while the volume is low on space. It is still longer than the
+	// agent needs to reconnect.
+	lowDiskDisconnectTimeout = time.Minute
 )
 
-// Source is a data grid with its files.
+// Source gives a Server access to a data grid and to the files on its volume.
 type Source interface {
 	// Open connects to a shard that the data grid has opened.
 	Open(ctx context.Context, shard Shard) (objects.Shard, error)
-	// Snapshot has each write that the data grid has acknowledged before. The caller must close it.
+	// Snapshot returns a view of a shard's files that contains every write that the data grid acknowledged before the
+	// call. The caller must close it.
 	Snapshot(ctx context.Context, shard Shard) (Snapshot, error)
-	// Changes is Snapshot for a reader that needs only the ids with a record from a sequence number on.
+	// Changes is like Snapshot, for a reader that needs only the ids that were written at or after the sequence number
+	// since.
 	Changes(ctx context.Context, shard Shard, since uint64) (Snapshot, error)
-	// Spool keeps objects on the volume, until a restore has them added to the files before the data grid starts.
+	// Spool stores objects in a temporary area of the volume. A restore later adds them to the data grid's files,
+	// before the data grid starts.
 	Spool(shard Shard, batch []model.Object) error
-	// LacksRoom reports whether the files that snapshots keep open are in the way.
-	LacksRoom() bool
-	// Ledger returns the text of the volume's Ledger, or "". SetLedger replaces it on the disk, after all writes that
-	// the data grid has acknowledged.
+	// IsLowOnSpace reports whether the volume needs the disk space of the files that snapshots keep open.
+	IsLowOnSpace() bool
+	// Ledger returns the text of the volume's Ledger, or "". SetLedger replaces that text on disk, after it has synced
+	// all writes that the data grid has acknowledged.
 	Ledger() string
 	SetLedger(text string) error
-	// Note and SetNote do the same for the note about changes, also on a full disk.
-	Note() string
-	SetNote(text string) error
+	// EpochNote and SetEpochNote read and replace the guard's record of how far changes were collected, like Ledger and
+	// SetLedger. They also work on a full disk.
+	EpochNote() string
+	SetEpochNote(text string) error
 }
 
 // Snapshot is what the files of a shard hold at one moment.
 type Snapshot interface {
-	// Scan calls visit for each id that the files know, in order from an id on, until visit returns an error.
+	// Scan calls visit for each id in the files that is greater than or equal to first, in order, until visit returns
+	// an error.
 	Scan(first string, visit func(Stored) error) error
-	// Position returns the lowest sequence number above all its writes. isTorn means that a restart drops some of them.
+	// Position returns the lowest sequence number above all writes in the snapshot. isTorn means that a journal has a
+	// partly written batch, so a restart of the data grid will drop some of those writes.
 	Position() (next uint64, isTorn bool)
 	Close()
 }
 
-// Stored is what the files hold under one id.
+// Stored is what a data grid's files hold under one object id.
 type Stored struct {
 	model.Object
 	// Exists is false for an object that is deleted, or not yet created. A deleted one may have entries again.
 	Exists bool
-	// IsDeleted means that its metadata says so.
+	// IsDeleted is true if the object's metadata marks it as deleted.
 	IsDeleted bool
-	// IsContinued means that the files also have entries of an id that continues this one with a zero byte.
-	IsContinued bool
-	// InDoubt means that only the data grid knows the content, as in the middle of a write. IsSalvaged means that
-	// the same holds for Exists, because a torn journal may have writes that failed.
-	InDoubt, IsSalvaged bool
-	// IsTooLarge means that it exceeds model.MaxObjectBytes, and that Object lacks entries.
+	// HasZeroByteExtension is true if the files also have entries of a longer id that consists of this id, a zero byte,
+	// and more.
+	HasZeroByteExtension bool
+	// IsContentUncertain means that the files don't show the object's content reliably, as in the middle of a write, so
+	// the data grid must be asked. IsExistenceUncertain means that Exists is unreliable too, because a torn journal may
+	// contain writes that failed.
+	IsContentUncertain, IsExistenceUncertain bool
+	// IsTooLarge is true if the object exceeds model.MaxObjectBytes. Object then lacks entries.
 	IsTooLarge bool
-	// Version and EntryCount are those of a listing. Sequence is the lowest number above all writes to the id.
+	// Version and EntryCount are the values that a listing shows. Sequence is the lowest sequence number above all
+	// writes to the id.
 	Version, EntryCount, Sequence uint64
 }
 
@@ -79,7 +90,8 @@ type Server struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	deliveries deliveries
-	// noting is held from reading the note to writing it.
+	// noting serializes the updates of the epoch note (see Source.EpochNote). It is held from reading the note until
+	// writing it.
 	noting sync.Mutex
 
 	// mu guards the fields below.
@@ -96,7 +108,8 @@ func NewServer(source Source) *Server {
 	return s
 }
 
-// Serve carries a session over a connection, and closes that when either ends. The session waits for the next one.
+// Serve runs a session over conn, and closes conn when the session or the connection ends. If only the connection ends,
+// the session waits for the node to reconnect.
 func (s *Server) Serve(conn io.ReadWriteCloser) {
 	defer conn.Close()
 	defer context.AfterFunc(s.ctx, func() { _ = conn.Close() })()
@@ -105,11 +118,12 @@ func (s *Server) Serve(conn io.ReadWriteCloser) {
 		return
 	}
 	if stream := s.session(id); stream != nil {
-		stream.Carry(conn)
+		stream.RunOver(conn)
 	}
 }
 
-// session returns nil if there is no room for another one. The node then connects again.
+// session returns the stream of the session with this id, and starts the session if it is new. It returns nil if the
+// server has too many sessions or is closed; the node then connects again.
 func (s *Server) session(id [sessionIDBytes]byte) *resumable.Stream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,21 +147,21 @@ func (s *Server) session(id [sessionIDBytes]byte) *resumable.Stream {
 	return s.sessions[id]
 }
 
-// watch ends a session that its node has left.
+// watch ends a session when its node has been disconnected, or has made no progress, for too long.
 func (s *Server) watch(ctx context.Context, stream *resumable.Stream) {
 	defer stream.End(io.ErrClosedPipe)
 	for wait.For(ctx, time.Second) {
 		switch state := stream.State(); {
-		case state.Err != nil, state.Silent > outagePatience, state.Still > stallPatience:
+		case state.Err != nil, state.SinceLastFrame > disconnectTimeout, state.SinceProgress > stallTimeout:
 			return
-		case state.Silent > shortPatience && s.source.LacksRoom():
+		case state.SinceLastFrame > lowDiskDisconnectTimeout && s.source.IsLowOnSpace():
 			return
 		}
 	}
 }
 
-// Idle returns for how long the server has had no session.
-func (s *Server) Idle() time.Duration {
+// IdleTime returns for how long the server has had no session.
+func (s *Server) IdleTime() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.sessions) > 0 {
@@ -171,7 +185,7 @@ func (s *Server) answerAll(ctx context.Context, stream *resumable.Stream) {
 	for err == nil {
 		err = s.answer(ctx, w)
 	}
-	if w.tell(kindFailure, failure{model.CodeOf(err), err.Error(), errors.Is(err, ErrUnreadable)}) == nil {
+	if w.sendJSONAndFlush(kindFailure, failure{model.CodeOf(err), err.Error(), errors.Is(err, ErrUnreadable)}) == nil {
 		_, _ = io.Copy(io.Discard, stream) // the node ends the session when it has read the failure
 	}
 }

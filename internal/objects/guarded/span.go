@@ -6,16 +6,17 @@ import (
 	"strings"
 )
 
-// Span selects the ids with a prefix, from First to Last. Each may be empty. The prefix is ASCII in lower case, and
-// also matches capitals, so that the export of a day has the ids that a module has made of timestamps.
+// Span selects the ids that have Prefix and lie between First and Last, inclusive. An empty field sets no limit. Prefix
+// is lower-case ASCII, and matches ids in any case, so that the export of one day includes the ids that a module built
+// from timestamps with capital letters.
 type Span struct {
 	Prefix string `json:"prefix,omitempty"`
 	First  string `json:"first,omitempty"`
 	Last   string `json:"last,omitempty"`
 }
 
-// Following returns the first possible id after an id.
-func Following(id string) string { return id + "\x01" }
+// NextID returns the smallest possible id that sorts after id.
+func NextID(id string) string { return id + "\x01" }
 
 func (s Span) has(id string) bool {
 	return strings.EqualFold(id[:min(len(id), len(s.Prefix))], s.Prefix) && id >= s.First && !s.endsBefore(id)
@@ -23,7 +24,8 @@ func (s Span) has(id string) bool {
 
 func (s Span) endsBefore(id string) bool { return s.Last != "" && s.Last < id }
 
-// spellingAfter returns the first spelling of the prefix that sorts after an id, or "".
+// spellingAfter returns the first upper- and lower-case variant of the prefix that sorts after id, or "" if there is
+// none.
 func (s Span) spellingAfter(id string) (next string) {
 	upper := strings.ToUpper(s.Prefix)
 	for i := range min(len(s.Prefix), len(upper)) {
@@ -42,7 +44,8 @@ func (s Span) spellingAfter(id string) (next string) {
 
 var errEnough = errors.New("the scan has passed its last id")
 
-// scan visits the ids of a span, and leaps over those between two spellings of the prefix. visit may end it with errEnough.
+// scan visits the ids in span. It seeks past the ids that lie between two upper- and lower-case variants of the prefix.
+// visit can stop the scan by returning errEnough.
 func scan(ctx context.Context, files Snapshot, span Span, visit func(Stored) error) error {
 	for from := max(span.First, span.spellingAfter("")); ; {
 		next := ""

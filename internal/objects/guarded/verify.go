@@ -11,24 +11,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The guard compares some objects with the data grid's answers, so that it notices a platform which has changed its files.
+// The guard compares a sample of the objects that it read from the files with the data grid's answers, to detect a
+// platform release that has changed its file format.
 
 const (
-	// sampleSize is how many ids are drawn of those that were read, and of those that have vanished.
+	// sampleSize is how many ids are sampled from those that were read, and also from those that have vanished since
+	// the node's earlier export.
 	sampleSize = 50
-	// largestDrawn keeps large objects out of the data grid's memory.
-	largestDrawn = 1 << 20
-	// applyPatience is how long a write may be in the journal before the data grid serves it.
-	applyPatience = time.Second
+	// maxVerifiedBytes is the size above which a sampled object is not verified, so that the data grid need not load
+	// large objects into memory.
+	maxVerifiedBytes = 1 << 20
+	// maxApplyDelay is how long a write may be in the journal before the data grid serves it.
+	maxApplyDelay = time.Second
 )
 
-// sample draws ids with equal chances.
+// sample is a uniform random sample of ids (reservoir sampling).
 type sample struct {
 	ids  []string
 	seen int
 }
 
-// add offers an id, and returns how many were offered.
+// add offers an id to the sample, and returns how many ids have been offered so far.
 func (s *sample) add(id string) int {
 	if s.seen++; len(s.ids) < sampleSize {
 		s.ids = append(s.ids, id)
@@ -41,17 +44,18 @@ func (s *sample) add(id string) int {
 func (j *job) verify(ctx context.Context, ids []string) error {
 	ids, err := j.contradicted(ctx, ids)
 	if len(ids) > 0 {
-		wait.For(ctx, applyPatience)
+		wait.For(ctx, maxApplyDelay)
 		ids, err = j.contradicted(ctx, ids)
 	}
 	if len(ids) > 0 {
-		// The message names no object, because viewers read it.
+		// The message must not contain object ids, because users with the viewer role can read it.
 		return fmt.Errorf("%w: %s differs from what the data grid serves", ErrUnreadable, j.Shard.Folder)
 	}
 	return err
 }
 
-// contradicted returns the ids for which the data grid serves something else, unless a later record explains that.
+// contradicted returns the ids for which the data grid's answer differs from the snapshot of the files. It leaves out
+// an id that has been written since the snapshot, because that explains the difference.
 func (j *job) contradicted(ctx context.Context, ids []string) (rest []string, _ error) {
 	sequences := map[string]uint64{}
 	for _, id := range ids {
@@ -86,7 +90,7 @@ func (j *job) contradicted(ctx context.Context, ids []string) (rest []string, _ 
 }
 
 func (j *job) isServed(ctx context.Context, stored Stored) (bool, error) {
-	if stored.InDoubt || stored.IsTooLarge || stored.Size() > largestDrawn {
+	if stored.IsContentUncertain || stored.IsTooLarge || stored.Size() > maxVerifiedBytes {
 		return true, nil
 	}
 	served, exists, err := j.grid.Get(ctx, stored.ID, model.MaxObjectBytes)

@@ -16,7 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// compression trades bytes on the link for memory. The receiver holds the window too.
+// compression holds zstd settings. A larger window saves bytes on the link, but costs memory at both the sender and the
+// receiver.
 type compression struct {
 	level  zstd.EncoderLevel
 	window int
@@ -24,9 +25,9 @@ type compression struct {
 
 var (
 	forTransfers = compression{zstd.SpeedDefault, history}
-	// forChanges spares the leader, which reads changes from hundreds of sites at once.
+	// forChanges uses a small window to save memory on the leader, which reads changes from hundreds of sites at once.
 	forChanges = compression{zstd.SpeedDefault, 32 << 10}
-	// forRequests serves Config.SendsLittle.
+	// forRequests uses the least memory, and applies if Config.SmallRequestsOnly is set.
 	forRequests = compression{zstd.SpeedFastest, zstd.MinWindowSize}
 )
 
@@ -55,7 +56,7 @@ func (w *wire) encoder() *zstd.Encoder {
 	return w.out
 }
 
-// send may keep a message until flush.
+// send writes a message, which may stay buffered until the next flush.
 func (w *wire) send(kind byte, payload []byte) error {
 	_, err := w.encoder().Write(binary.AppendUvarint([]byte{kind}, uint64(len(payload))))
 	if err == nil {
@@ -72,8 +73,10 @@ func (w *wire) sendJSON(kind byte, value any) error {
 	return w.send(kind, payload)
 }
 
-// tell sends a message at once.
-func (w *wire) tell(kind byte, value any) error { return cmp.Or(w.sendJSON(kind, value), w.flush()) }
+// sendJSONAndFlush sends value as a JSON message, and flushes it immediately.
+func (w *wire) sendJSONAndFlush(kind byte, value any) error {
+	return cmp.Or(w.sendJSON(kind, value), w.flush())
+}
 
 func (w *wire) flush() error {
 	err := w.encoder().Flush()
@@ -81,7 +84,7 @@ func (w *wire) flush() error {
 	return err
 }
 
-// message is one whose payload is yet to be read.
+// message is a received message whose payload has not been read yet.
 type message struct {
 	kind byte
 	size uint64
@@ -147,7 +150,8 @@ func violation(format string, args ...any) error {
 	return model.Errorf(model.CodeClusterFailed, "the transfer with the guard has broken its protocol: "+format, args...)
 }
 
-// asError admits only the codes that blame the cluster.
+// asError converts a guard's failure to an error. The site is not trusted, so only the error codes that blame the
+// cluster are passed on; any other code becomes cluster_failed.
 func (f failure) asError() error {
 	err := &model.Error{Code: model.CodeClusterFailed, Message: printable(f.Message)}
 	switch {
@@ -159,7 +163,8 @@ func (f failure) asError() error {
 	return err
 }
 
-// printable bounds a text of the site, and keeps it on one line.
+// printable shortens an untrusted text from a site, and replaces line breaks and other unprintable characters with
+// spaces.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

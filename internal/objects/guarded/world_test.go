@@ -49,7 +49,7 @@ func (contents) Close() {}
 
 func (c contents) Position() (next uint64, isTorn bool) {
 	for _, o := range c {
-		next, isTorn = max(next, o.Sequence), isTorn || o.IsSalvaged
+		next, isTorn = max(next, o.Sequence), isTorn || o.IsExistenceUncertain
 	}
 	return next, isTorn
 }
@@ -84,7 +84,7 @@ func inWorld(t *testing.T, test func(*world)) {
 	})
 }
 
-func (w *world) LacksRoom() bool { return w.isShort.Load() }
+func (w *world) IsLowOnSpace() bool { return w.isShort.Load() }
 
 func (*world) Spool(Shard, []model.Object) error { return errors.ErrUnsupported }
 
@@ -176,10 +176,10 @@ type outcome struct {
 func (w *world) export(bases ...string) (o outcome) {
 	var text bytes.Buffer
 	conn, _ := w.dial(w.Context())
-	c := Connect(conn, Config{Redial: w.dial, Slow: func() {}})
+	c := Connect(conn, Config{Redial: w.dial, OnSlow: func() {}})
 	file, lacks := objects.NewWriter(&text, "d", []string{"a", "b"}), objects.NewExporter(nil)
-	e := &Export{Shards: shards, Unnamed: "a", Lacks: lacks.Lacks, Admit: func(context.Context, int) error { return nil }}
-	e.Line = func(write func(io.Writer) error) error { w.onLine(file.Count()); return file.WriteLine(write) }
+	e := &Export{Shards: shards, DefaultCollection: "a", OnUnreadable: lacks.RecordUnreadable, ReserveMemory: func(context.Context, int) error { return nil }}
+	e.WriteLine = func(write func(io.Writer) error) error { w.onLine(file.Count()); return file.WriteLine(write) }
 	e.Base = func() (texts []io.Reader) {
 		for _, base := range bases {
 			texts = append(texts, strings.NewReader(base))

@@ -20,10 +20,12 @@ import (
 )
 
 const (
-	// askTimeout limits the steps that move no objects. A session with a guard has limits of its own.
-	askTimeout = 2 * time.Minute
-	// mostPlaces is how many skipped objects a mark identifies.
-	mostPlaces = 10
+	// requestTimeout limits the steps of a delivery that transfer no objects. A session with a guard has its own
+	// timeouts.
+	requestTimeout = 2 * time.Minute
+	// maxSkippedIndexes is the maximum number of skipped objects whose index in the file is recorded on the site's
+	// volume.
+	maxSkippedIndexes = 10
 )
 
 // errOutdated ends a delivery that is no longer wanted. It is no failure.
@@ -35,12 +37,13 @@ type delivery struct {
 	key string
 	p   *storage.Publication
 	at  site
-	// passed is told how many objects of the file the site has, and heard of each ledger that its guard reports.
-	passed func(objects int)
-	heard  func(ledger string)
+	// onProgress is called with the number of the file's objects that the site has so far. onLedger is called with each
+	// ledger (the list of published versions on the volume) that the guard reports.
+	onProgress func(objects int)
+	onLedger   func(ledger string)
 
 	subject backup.Subject
-	guard   *grids.Guard
+	guard   *grids.GuardSession
 }
 
 func (d *delivery) run(ctx context.Context) error {
@@ -48,17 +51,17 @@ func (d *delivery) run(ctx context.Context) error {
 		return err
 	}
 	defer d.guard.Close()
-	d.heard(d.guard.Ledger)
+	d.onLedger(d.guard.Ledger)
 	if d.at.ledger = guarded.ParseLedger(d.guard.Ledger); d.at.has(d.p) || d.at.isAhead(d.p) {
 		return nil // only the unit's record was behind, and the class's later writes must stay
 	}
-	mark := guarded.Mark{ID: d.at.markID(d.p), Stamp: d.p.Stamp, Name: d.p.Name, Version: d.p.Version}
-	if d.at.ledger.Fence == 0 {
+	mark := guarded.LedgerEntry{ID: d.at.markID(d.p), Stamp: d.p.Stamp, Name: d.p.Name, Version: d.p.Version}
+	if d.at.ledger.HighestStamp == 0 {
 		if err := d.Archive.PinIfEmptied(ctx, &d.subject, d.at.Cluster, sync.OnceValues(func() (int, error) { return d.count(ctx) })); err != nil {
 			return err
 		}
 	}
-	if err := d.Archive.ReadPublished(ctx, d.key, d.p, func(export io.Reader) error {
+	if err := d.Archive.ReadPublicationFile(ctx, d.key, d.p, func(export io.Reader) error {
 		if err := d.begin(ctx); err != nil {
 			return err
 		}
@@ -66,23 +69,23 @@ func (d *delivery) run(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if err := d.guard.Confirm(ctx); err != nil { // a data grid that has restarted may have lost a batch
+	if err := d.guard.CheckNotRestarted(ctx); err != nil { // a data grid that has restarted may have lost a batch
 		return err
 	}
-	return d.note(d.guard.Client.Finish(ctx, mark))
+	return d.note(d.guard.Client.FinishDelivery(ctx, mark))
 }
 
 func (d *delivery) note(ledger string, err error) error {
 	if err == nil {
-		d.heard(ledger)
+		d.onLedger(ledger)
 	}
 	return err
 }
 
 func (d *delivery) connect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	_, err := d.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		document, err := r.Get(storage.DeploymentKey(d.key))
@@ -95,13 +98,14 @@ func (d *delivery) connect(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		d.guard, err = d.Grids.ReachGuard(ctx, &d.subject.Deployment, d.at.UnitStatus)
+		d.guard, err = d.Grids.ConnectToGuard(ctx, &d.subject.Deployment, d.at.UnitStatus)
 	}
 	return err
 }
 
-// count returns the number of objects on the volume. It has a session of its own, because unreadable files end that,
-// and must not keep the prices away. The next backup then decides about pins.
+// count returns the number of objects on the volume. It opens a separate session with the guard, because unreadable
+// files end a session and must not block the delivery. If the files are unreadable, count returns a huge number, and
+// the next backup decides which backups to pin.
 func (d *delivery) count(ctx context.Context) (all int, _ error) {
 	own := *d
 	if err := own.connect(ctx); err != nil {
@@ -120,12 +124,15 @@ func (d *delivery) count(ctx context.Context) (all int, _ error) {
 	return all, nil
 }
 
-// begin reads the newest state after the session has got its volume, because a new volume has no fence against a
-// deposed leader. It keeps only the marks that are wanted: a publication that no longer matches may have the same ids.
+// begin starts the delivery at the guard, if the version is still wanted. It reads the newest state only after the
+// session is attached to its volume, because a new volume has no fence against a deposed leader.
+//
+// The guard keeps only its records of the versions that the site should still have. A publication whose selector no
+// longer matches the site may share object ids with the one being delivered.
 func (d *delivery) begin(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	s, err := storage.Query(ctx, d.Archive.Store, storage.ReadOptions{}, func(r storage.Reader) (*State, error) { return Read(r, d.key, d.at.Cluster) })
+	s, err := storage.Query(ctx, d.Archive.Store, storage.ReadOptions{}, func(r storage.Reader) (*State, error) { return ReadState(r, d.key, d.at.Cluster) })
 	if err != nil || len(s.sites) == 0 {
 		return cmp.Or(err, errOutdated)
 	}
@@ -136,7 +143,7 @@ func (d *delivery) begin(ctx context.Context) error {
 		case p.Stamp == d.p.Stamp:
 			reason, _ = s.cause(p, s.sites[0])
 		case d.at.isAhead(p):
-			keep = append(keep, d.at.ledger.Mark(p.Name).ID)
+			keep = append(keep, d.at.ledger.EntryFor(p.Name).ID)
 		case !s.isSuspended(p): // the ids of a suspended one were not compared
 			keep = append(keep, d.at.markID(p))
 		}
@@ -144,13 +151,14 @@ func (d *delivery) begin(ctx context.Context) error {
 	if reason != model.DeliveryUnderway {
 		return errOutdated
 	}
-	return d.note(d.guard.Client.Begin(ctx, s.record.Stamp, keep))
+	return d.note(d.guard.Client.BeginDelivery(ctx, s.record.Stamp, keep))
 }
 
-// write notes the skipped objects in the mark. An object that the data grid refuses keeps none of the others away.
-func (d *delivery) write(ctx context.Context, export io.Reader, mark *guarded.Mark) (refused error) {
+// write sends the objects of the export to the guard, and records the skipped objects in mark. If the data grid refuses
+// an object, write still delivers all the others.
+func (d *delivery) write(ctx context.Context, export io.Reader, mark *guarded.LedgerEntry) (refused error) {
 	passed := 0
-	_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
+	_, err := objects.WriteInBatches(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
 		name := grids.ShardName{Collection: batch[0].Collection, Partition: batch[0].Partition}
 		shard, exists := d.guard.Shards[name]
 		if !exists {
@@ -160,15 +168,15 @@ func (d *delivery) write(ctx context.Context, export io.Reader, mark *guarded.Ma
 		for _, f := range result.Failed {
 			switch {
 			case f.Reason == model.ImportHidden:
-				if mark.Skipped++; mark.Skipped <= mostPlaces {
-					mark.Places = append(mark.Places, passed+slices.IndexFunc(batch, func(o model.Object) bool { return o.ID == f.ID }))
+				if mark.Skipped++; mark.Skipped <= maxSkippedIndexes {
+					mark.SkippedIndexes = append(mark.SkippedIndexes, passed+slices.IndexFunc(batch, func(o model.Object) bool { return o.ID == f.ID }))
 				}
 			case refused == nil: // the message names no object, because viewers read it
 				refused = &model.Error{Code: model.CodeConflict, Message: "the data grid refuses an object, or the class has overwritten it at once; the leader's log names it", Err: errors.New(f.ID + ": " + f.Message)}
 			}
 		}
 		if passed += len(batch); err == nil && refused == nil {
-			d.passed(passed)
+			d.onProgress(passed)
 		}
 		return none, err
 	})

@@ -19,11 +19,12 @@ import (
 type file struct {
 	collections []string
 	lines       []line
-	// isExport means that the user has given an export of the same deployment.
+	// isExport means that the user's file is an export of the same deployment.
 	isExport bool
 }
 
-// line is one object. Its text leaves out the name of the first collection, as an export does.
+// line is one object of a file. As in an export, text omits the collection's name if the object is in the first
+// collection.
 type line struct {
 	collection, id string
 	partition      uint32
@@ -43,7 +44,8 @@ func (f *file) lineOf(o model.Object) line {
 	return l
 }
 
-// find returns the place of the object with the same address.
+// find returns the index in f.lines of the object with the same collection, partition and id as o. isCommon reports
+// whether the file has such an object.
 func (f *file) find(o model.Object) (at int, isCommon bool) {
 	return slices.BinarySearchFunc(f.lines, line{collection: o.Collection, partition: o.Partition, id: o.ID}, byAddress)
 }
@@ -54,7 +56,8 @@ func (f *file) objectAt(at int) (o model.Object) {
 	return o
 }
 
-// clear gives the object at a place a null for each of some entries that it lacks, if their values are chosen.
+// clear adds null entries to the object at index at: one for each of the given entries that the object lacks and whose
+// value satisfies isChosen.
 func (f *file) clear(at int, entries map[string]model.ObjectValue, isChosen func(model.ObjectValue) bool) {
 	o, isChanged := f.objectAt(at), false
 	for name, value := range entries {
@@ -71,7 +74,8 @@ func (f *file) clear(at int, entries map[string]model.ObjectValue, isChosen func
 	}
 }
 
-// readFile checks a user's whole file. It goes by the document, because all sites may be offline.
+// readFile parses and validates a user's whole file. It takes the collections and partitions from the deployment's
+// document, because all sites may be offline.
 func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 	f, partitions := &file{collections: d.Collections()}, uint32(1)
 	if d.ODGM != nil && d.ODGM.PartitionCount != nil {
@@ -81,7 +85,7 @@ func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 	for _, name := range f.collections {
 		target = append(target, model.ObjectCollection{Name: name, Partitions: partitions})
 	}
-	checked, err := objects.CheckEach(text, target, func(o model.Object) error {
+	checked, err := objects.CheckFileWith(text, target, func(o model.Object) error {
 		switch {
 		case o.Triggers != nil:
 			return fmt.Errorf("the object %q has triggers, and a publication writes only entries; remove them", o.ID)
@@ -118,9 +122,9 @@ func (f *file) pack(key string) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// idsAt returns the ids at the places that a site has reported. f may be nil.
+// idsAt returns the ids of the objects at the given indexes, which a site has reported as skipped. f may be nil.
 func (f *file) idsAt(places []int) (ids []string) {
-	for _, place := range places[:min(len(places), mostPlaces)] {
+	for _, place := range places[:min(len(places), maxSkippedIndexes)] {
 		if f != nil && place >= 0 && place < len(f.lines) {
 			ids = append(ids, f.lines[place].id)
 		}

@@ -14,7 +14,8 @@ import (
 
 // An undo publishes the objects of a kept version again, so guards deliver it like any other version.
 
-// Undo returns to a version, after Request.Check. With 0, that is the one before the present objects.
+// Undo publishes the objects of the version with the given number again. If number is 0, it chooses the last version
+// before the current objects were published. Call Request.Check first.
 func (s *State) Undo(ctx context.Context, rq *Request, number uint64) (none model.PublishResult, _ error) {
 	present := s.find(rq.Name)
 	if present == nil {
@@ -29,24 +30,25 @@ func (s *State) Undo(ctx context.Context, rq *Request, number uint64) (none mode
 		return none, err
 	}
 	var f *file
-	if err := rq.Archive.ReadPublished(ctx, s.key, present.At(kept[at]), func(export io.Reader) (err error) {
+	if err := rq.Archive.ReadPublicationFile(ctx, s.key, present.At(kept[at]), func(export io.Reader) (err error) {
 		f, err = readFile(export, rq.Deployment)
 		return err
 	}); err != nil {
-		return none, model.Errorf(model.CodeOf(err), "version %d: %s", kept[at].Version, backup.MessageOf(err))
+		return none, model.Errorf(model.CodeOf(err), "version %d: %s", kept[at].Version, backup.ViewerMessage(err))
 	}
 	for _, later := range kept[at+1:] {
 		if err := rq.read(ctx, present.At(later), f.clearOthers); err != nil {
-			rq.Warn(fmt.Sprintf("the entries that version %d has added may stay: %s", later.Version, backup.MessageOf(err)))
+			rq.Warn(fmt.Sprintf("the entries that version %d has added may stay: %s", later.Version, backup.ViewerMessage(err)))
 		}
 	}
 	return s.publish(ctx, rq, f, kept[at].Version)
 }
 
-// chooseVersion returns a place in kept. By default, each further undo goes back one more.
+// chooseVersion returns the index in kept of the version that an undo returns to. If number is 0, each further undo
+// goes back one more version.
 func chooseVersion(kept []storage.PublishedVersion, number uint64) (int, error) {
 	present := len(kept) - 1
-	if at := placeOf(kept, number); at >= 0 {
+	if at := versionIndex(kept, number); at >= 0 {
 		return at, nil
 	}
 	if number != 0 {
@@ -54,7 +56,7 @@ func chooseVersion(kept []storage.PublishedVersion, number uint64) (int, error) 
 	}
 	origin := present
 	for origin >= 0 && kept[origin].ReturnsTo != 0 {
-		origin = placeOf(kept, kept[origin].ReturnsTo)
+		origin = versionIndex(kept, kept[origin].ReturnsTo)
 	}
 	for at := origin - 1; at >= 0; at-- {
 		if kept[at].Sum != kept[origin].Sum { // some versions change only the selector
@@ -64,21 +66,24 @@ func chooseVersion(kept []storage.PublishedVersion, number uint64) (int, error) 
 	return 0, model.Errorf(model.CodeConflict, "no earlier version with other objects is kept; publish the right file, or see --history")
 }
 
-// placeOf returns -1 for a version that is not kept.
-func placeOf(kept []storage.PublishedVersion, number uint64) int {
+// versionIndex returns the index in kept of the version with the given number, or -1 if that version is not kept.
+func versionIndex(kept []storage.PublishedVersion, number uint64) int {
 	return slices.IndexFunc(kept, func(v storage.PublishedVersion) bool { return v.Version == number })
 }
 
-// clearOthers gives null to each entry of an object that the file's object with that id lacks.
+// clearOthers finds the file's object with the same id as o, and adds a null for each entry that only o has. An undo
+// uses it to erase the entries that later versions added.
 func (f *file) clearOthers(o model.Object) {
 	if at, isCommon := f.find(o); isCommon && !bytes.Equal(f.lines[at].text, f.lineOf(o).text) {
 		f.clear(at, o.Entries, func(model.ObjectValue) bool { return true })
 	}
 }
 
-// withVersion returns the history after a further version. The zeros of versions that it takes back excuse no later file.
+// withVersion appends next to the history, and drops the oldest versions beyond the limit. If next is an undo, the
+// undone versions get the counts of zero values of the version that it returns to. So the zeros of a wrong file don't
+// make zeros in a later file look normal.
 func withVersion(kept []storage.PublishedVersion, next storage.PublishedVersion) []storage.PublishedVersion {
-	if at := placeOf(kept, next.ReturnsTo); at >= 0 {
+	if at := versionIndex(kept, next.ReturnsTo); at >= 0 {
 		for later := at + 1; later < len(kept); later++ {
 			kept[later].Zeros = kept[at].Zeros
 		}

@@ -12,15 +12,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An import that overwrites may replace published values. So it first takes a lease on its site, in the state. The end
-// of that lease is a part of each mark's id. All earlier marks are therefore void at once, also that of a delivery which
-// still runs, and the next delivery begins only after the import.
+// An import that overwrites objects may replace published values, so the publications must be delivered again
+// afterwards. The import therefore first stores a lease on its site in the replicated state. The lease's end time is
+// part of the id under which a volume records a delivered version (see site.markID). So all earlier deliveries become
+// invalid at once, including one that still runs, and the next delivery begins only after the import.
 
-// leaseTime leaves ten seconds for a late renewal, or for the difference between two clocks.
+// leaseTime is how long a lease lasts, and renewEvery is how often it is renewed. They leave ten seconds for a late
+// renewal or for clock skew.
 const leaseTime, renewEvery = 20 * time.Second, 5 * time.Second
 
-// Overwrite runs one batch of such an import into some clusters.
-func Overwrite(ctx context.Context, store backup.Store, key string, clusters []string, batch func(context.Context) error) error {
+// WithImportLease runs one batch of an overwriting import, while it holds a lease on each of the given clusters.
+func WithImportLease(ctx context.Context, store backup.Store, key string, clusters []string, batch func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
@@ -39,7 +41,8 @@ func Overwrite(ctx context.Context, store backup.Store, key string, clusters []s
 	return cmp.Or(batch(ctx), renew()) // the first publication may have come meanwhile
 }
 
-// lease writes nothing if the deployment has no publication, or if the leases are fresh.
+// lease takes or renews the import leases on the given clusters. It writes nothing if the deployment has no
+// publication, or if the leases were renewed recently.
 func lease(ctx context.Context, store backup.Store, key string, clusters []string) error {
 	for {
 		record, err := readRecord(ctx, store, key)

@@ -14,19 +14,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file is the part of a preview that reviews numbers.
+// This file compares the numbers in a new file with those of the previous version, to find implausible changes.
 
 const (
-	// A leap is a change by leapFactor, or to zero or below. An entry needs leastLeaps for a refusal.
-	leapFactor, leastLeaps = 3, 5
-	// slack keeps a change from 2.49 to 7.47 threefold, although its floating-point numbers are rounded.
+	// A leap is a suspicious change of a number: up or down by leapFactor or more, or from a positive value to zero or
+	// below. A file is refused only if one entry, such as price, leaps in at least minLeaps objects.
+	leapFactor, minLeaps = 3, 5
+	// slack is the tolerance for floating-point rounding. With it, a change from 2.49 to 7.47 counts as threefold.
 	slack = 1e-9
 )
 
-// anyChange is the limit of an entry whose numbers may leap.
+// anyChange is the limit for an entry whose numbers may change by any amount, as with --max-change discount=any.
 var anyChange = math.Inf(1)
 
-// parseLimits turns texts such as price=30% into shares, by entry.
+// parseLimits parses texts such as price=30%. It returns the largest allowed relative change, such as 0.3, by entry
+// name.
 func parseLimits(texts []string) (map[string]float64, error) {
 	limits := map[string]float64{}
 	for _, text := range texts {
@@ -50,15 +52,16 @@ func parseLimits(texts []string) (map[string]float64, error) {
 	return limits, nil
 }
 
-// numberTally is what has happened to the numbers of one entry.
+// numberTally summarizes how the numbers of one entry, such as price, changed across all objects.
 type numberTally struct {
-	// limit is the largest share by which a number may change, if hasLimit is set. excess has the changes beyond it.
+	// limit is the largest allowed relative change of a number, if hasLimit is set. excess, below, counts the changes
+	// that exceed it.
 	limit                float64
 	hasLimit             bool
 	rises, falls, excess moves
-	// zeros counts the former numbers that are zero or negative.
+	// zeros counts the numbers of the previous version that are zero or negative.
 	zeros int
-	// leaps are sorted by their lines.
+	// leaps holds the suspiciously large changes (see leapFactor), in the order of the file's lines.
 	leaps []move
 }
 
@@ -68,7 +71,7 @@ type move struct {
 	was, is float64
 }
 
-// share is infinite for a change from zero.
+// share returns the size of the change relative to the old value. It is infinite for a change from zero.
 func (m move) share() float64 { return math.Abs((m.is - m.was) / m.was) }
 
 func (m move) isToZero() bool { return m.was > 0 && m.is <= 0 }
@@ -98,7 +101,7 @@ func numberOf(v model.ObjectValue) (_ float64, isNumber bool) {
 	return value, err == nil
 }
 
-// addFormer takes a number of the former version.
+// addFormer counts a number of the previous version in t.zeros, if it is zero or negative.
 func (t *numberTally) addFormer(v model.ObjectValue) {
 	if v.Data[0] != '0' && v.Data[0] != '-' {
 		return
@@ -108,7 +111,8 @@ func (t *numberTally) addFormer(v model.ObjectValue) {
 	}
 }
 
-// compare takes two values of a line, of any type.
+// compare records the change between the old and the new value in a line. It does nothing unless both values are
+// numbers.
 func (t *numberTally) compare(line int, former, present model.ObjectValue) {
 	was, wasNumber := numberOf(former)
 	is, isNumber := numberOf(present)
@@ -174,8 +178,9 @@ func (p *preview) zeros() map[uint32]int {
 
 func zerosKey(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
-// excuseZeros drops the leaps to zero of each entry that has had zeros, such as a stock or a discount. A number of zeros that
-// never changes, as with a free bag, does not excuse a list of nearly nothing else.
+// excuseZeros accepts changes to zero for each entry that has had zeros before, such as a stock level or a discount.
+// There is one exception: if the number of zeros was the same in all kept versions (for example, one item that is
+// always free), a file that sets nearly all values to zero remains suspicious.
 func (p *preview) excuseZeros(kept []storage.PublishedVersion) {
 	for name, t := range p.entries {
 		haveVaried := slices.ContainsFunc(kept, func(v storage.PublishedVersion) bool { return v.Zeros[zerosKey(name)] != t.numbers.zeros })
@@ -188,10 +193,11 @@ func (p *preview) excuseZeros(kept []storage.PublishedVersion) {
 }
 
 func (t *entryTally) isAlarming() bool {
-	return len(t.numbers.leaps) >= leastLeaps && 2*len(t.numbers.leaps) > t.had[number]
+	return len(t.numbers.leaps) >= minLeaps && 2*len(t.numbers.leaps) > t.had[number]
 }
 
-// excuseReturns drops the leaps back to the values of an earlier version. It calls read only if that can end a refusal.
+// excuseReturns accepts the large changes that only restore a value of an earlier version. read visits the objects of
+// that version, and is called only if the file would otherwise be refused.
 func (p *preview) excuseReturns(read func(visit func(model.Object))) {
 	if !slices.ContainsFunc(p.names(), func(name string) bool { return p.entries[name].isAlarming() }) {
 		return
@@ -215,14 +221,14 @@ func (p *preview) excuseReturns(read func(visit func(model.Object))) {
 	}
 }
 
-func (p *preview) judgeNumbers(name string, t *entryTally) {
+func (p *preview) checkNumbers(name string, t *entryTally) {
 	if t.isAlarming() {
 		p.note(model.MistakeNumbers, name, "the entry %.100q changes threefold, or falls to zero or below, in %d of %d objects, such as %s; if this entry may always do that, add --max-change %s",
 			name, len(t.numbers.leaps), t.had[number], p.describe(t.numbers.leaps[0]), shell.Quote(fmt.Sprintf("%.100s=any", name)))
 	}
 }
 
-// withoutLeadingZeros removes them from each number in an id.
+// withoutLeadingZeros removes the leading zeros from each number in an id.
 func withoutLeadingZeros(id string) string {
 	isDigit := func(at int) bool { return at < len(id) && id[at] >= '0' && id[at] <= '9' }
 	kept, inNumber := make([]byte, 0, len(id)), false

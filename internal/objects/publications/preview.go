@@ -10,39 +10,43 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A preview compares a file with its former version, entry by entry. It reads only published files, and never the
-// objects of a site, so the role publisher learns nothing else from it.
+// A preview compares a file with the previous version of its publication, entry by entry. It reads only published
+// files, never the objects of a site, so it reveals no site data to a caller with the publisher role.
 
 const (
-	// mostIDs is how many new ids an answer names, and how many dropped ones.
-	mostIDs = 1000
-	// The names of entries beyond mostNames share one count, which bounds the memory and the answer.
-	mostNames, otherNames = 200, "(other entries)"
-	null, number          = "null", "number"
+	// maxListedIDs is the maximum number of new ids, and of dropped ids, that a response lists.
+	maxListedIDs = 1000
+	// The first maxEntryNames entry names are counted separately, and all further names together under otherNames. That
+	// bounds the memory and the size of the response.
+	maxEntryNames, otherNames = 200, "(other entries)"
+	null, number              = "null", "number"
 )
 
 type preview struct {
 	file   *file
 	result model.PublishResult
-	// publication is its name, and mistakes are the signs that the file is wrong.
+	// publication is the name of the publication. mistakes holds the signs that the file is wrong.
 	publication string
 	mistakes    []model.Mistake
-	// isCommon marks the lines whose id the former version has. former counts its objects.
+	// isCommon says for each line of the file whether the previous version has the same id. former is the number of
+	// objects in the previous version.
 	isCommon []bool
 	former   int
 	entries  map[string]*entryTally
-	// carriesNulls means that some site lacks the former version, so the file must repeat its nulls.
+	// carriesNulls means that some site lacks the previous version. The new file must then repeat that version's null
+	// entries, so that they reach the site.
 	carriesNulls bool
-	// dropped has the ids that only the former version has, by their form without leading zeros. rezeroed has the new ones
-	// with such a form.
+	// dropped holds the ids that only the previous version has, keyed by the id without leading zeros. rezeroed counts
+	// the new ids that differ from a dropped id only in leading zeros.
 	dropped  map[string]string
 	rezeroed instances
 }
 
-// entryTally is what has happened to the values of one name.
+// entryTally summarizes how the values of one entry, such as price, changed across all objects.
 type entryTally struct {
 	added, changed, retyped, lost, lostNull instances
-	// had counts the former values by type. fresh has, by type, the values that replace null or nothing, or that are null.
+	// had counts the values of the previous version, by type. fresh counts, by new type, the changes from null or from
+	// a missing entry, and the changes to null.
 	had     map[string]int
 	fresh   map[string]instances
 	numbers numberTally
@@ -58,7 +62,7 @@ func (i instances) and(more instances) instances {
 	return instances{i.count + more.count, cmp.Or(i.example, more.example)}
 }
 
-// change is that of one value. A missing value is nil.
+// change holds the old and the new value of an entry in one object. A missing value is nil.
 type change struct {
 	id      string
 	was, is *model.ObjectValue
@@ -89,7 +93,7 @@ func newPreview(rq *Request, f *file, carriesNulls bool) *preview {
 func (p *preview) names() []string { return slices.Sorted(maps.Keys(p.entries)) }
 
 func (p *preview) tally(name string) *entryTally {
-	if p.entries[name] == nil && len(p.entries) >= mostNames {
+	if p.entries[name] == nil && len(p.entries) >= maxEntryNames {
 		name = otherNames
 	}
 	if p.entries[name] == nil {
@@ -98,7 +102,7 @@ func (p *preview) tally(name string) *entryTally {
 	return p.entries[name]
 }
 
-// addFormer takes an object of the former version.
+// addFormer compares an object of the previous version with the file, and counts the differences.
 func (p *preview) addFormer(o model.Object) {
 	p.former++
 	hasNull := false
@@ -114,7 +118,7 @@ func (p *preview) addFormer(o model.Object) {
 	if !isCommon {
 		p.result.Dropped++
 		p.dropped[withoutLeadingZeros(o.ID)] = o.ID
-		if p.result.Dropped <= mostIDs {
+		if p.result.Dropped <= maxListedIDs {
 			p.result.DroppedIDs = append(p.result.DroppedIDs, o.ID)
 		}
 		return
@@ -160,7 +164,7 @@ func (p *preview) compare(former map[string]model.ObjectValue, at int) {
 	}
 }
 
-// addNew takes the objects that the former version lacks.
+// addNew counts the file's objects that the previous version lacks.
 func (p *preview) addNew() {
 	for at, l := range p.file.lines {
 		if p.isCommon[at] {
@@ -168,7 +172,7 @@ func (p *preview) addNew() {
 		}
 		p.result.New++
 		p.compare(nil, at)
-		if p.result.New <= mostIDs {
+		if p.result.New <= maxListedIDs {
 			p.result.NewIDs = append(p.result.NewIDs, l.id)
 		}
 		if len(p.dropped) == 0 {
@@ -180,14 +184,14 @@ func (p *preview) addNew() {
 	}
 }
 
-// finish returns the result, without its status.
+// finish records the remaining mistakes, and returns the result. The caller fills in its PublicationStatus.
 func (p *preview) finish() model.PublishResult {
 	if p.file.isExport {
 		p.note(model.MistakeOtherSites, p.publication, `the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
 	}
 	p.result.Entries = []model.EntryChanges{}
 	for _, name := range p.names() {
-		p.judge(name, p.entries[name])
+		p.checkEntry(name, p.entries[name])
 	}
 	if p.rezeroed.count > 0 {
 		p.note(model.MistakeIDs, p.publication, "the leading zeros of %s have changed, such as %s, so the former objects would keep their old values; format that column as text", model.Counted(p.rezeroed.count, "id"), p.rezeroed.example)
@@ -198,7 +202,7 @@ func (p *preview) finish() model.PublishResult {
 	return p.result
 }
 
-func (p *preview) judge(name string, t *entryTally) {
+func (p *preview) checkEntry(name string, t *entryTally) {
 	values := -t.had[null]
 	for _, count := range t.had {
 		values += count
@@ -220,7 +224,7 @@ func (p *preview) judge(name string, t *entryTally) {
 		tell(model.MistakeNull, nulls, "is null", "; nearly every object had a value for it")
 	}
 	tell(model.MistakeMissing, t.lost, "is missing", "; the sites keep the old value. To end that value, publish the entry as null, or as an empty cell")
-	p.judgeNumbers(name, t)
+	p.checkNumbers(name, t)
 	dropped := t.lost.and(t.lostNull)
 	if all := t.retyped.and(t.changed).and(dropped).and(t.added); all.count > 0 {
 		p.result.Entries = append(p.result.Entries, model.EntryChanges{

@@ -23,17 +23,20 @@ import (
 type Request struct {
 	Archive    *backup.Archive
 	Deployment *model.Deployment
-	// Selector may be empty. A publication that exists then keeps its own, so that a forgotten flag reaches no further site.
+	// Name is the publication's name, and Selector is a label selector for its sites. If Selector is empty, an existing
+	// publication keeps its selector, so that a forgotten flag doesn't send the file to more sites.
 	Name, Selector string
 	// AllSites clears the selector. MaxChange has texts such as price=30% and discount=any, which Check turns into limits.
 	AllSites, DryRun bool
 	MaxChange        []string
 	limits           map[string]float64
-	// Allowed has the mistakes that the caller means to make.
-	Allowed model.Allowed
-	// By is the caller's name, for the history.
-	By string
-	// ID is that of the HTTP request. Apply commits a change with the caller's rights, and Warn tells the caller.
+	// AllowedMistakes lists the suspected mistakes that the caller has confirmed as intended. They don't cause a
+	// refusal.
+	AllowedMistakes model.Allowed
+	// CallerName is recorded as the publisher in the version history.
+	CallerName string
+	// ID is the id of the HTTP request. Apply commits a change with the caller's permissions, and Warn sends the caller
+	// a warning.
 	ID    string
 	Apply func(storage.PutPublications) error
 	Warn  func(text string)
@@ -43,7 +46,8 @@ var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
 const maxSelector = 1000
 
-// Check refuses a request to publish for all reasons that need no file. It also gives the selector its usual form.
+// Check validates everything in a publish request that does not depend on the file. It also normalizes the selector,
+// and parses MaxChange.
 func (rq *Request) Check() error {
 	selector, err := labels.Parse(rq.Selector)
 	switch {
@@ -55,13 +59,13 @@ func (rq *Request) Check() error {
 		return model.Errorf(model.CodeInvalid, "selector: %v", err)
 	case rq.AllSites && rq.Selector != "":
 		return model.Errorf(model.CodeInvalid, "give either a selector or all_clusters")
-	case len(rq.MaxChange) > mostNames:
-		return model.Errorf(model.CodeInvalid, "--max-change may name up to %d entries", mostNames)
+	case len(rq.MaxChange) > maxEntryNames:
+		return model.Errorf(model.CodeInvalid, "--max-change may name up to %d entries", maxEntryNames)
 	case rq.Deployment.DeletionRequestedAt != nil:
 		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
 	case rq.Deployment.VolumeClaim == "":
 		return model.Errorf(model.CodeConflict, "a publication needs a class on a volume, and the deployment has no volume so far; for objects in memory, use oprc-pm objects import")
-	case rq.Archive.Configured() != nil:
+	case rq.Archive.CheckConfigured() != nil:
 		return model.Errorf(model.CodeFailedPrecondition, "the file is kept where the backups are, and the nodes have no destination; an operator must set backup.s3 or backup.directory")
 	}
 	requirements, _ := selector.Requirements()
@@ -87,7 +91,8 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 	return s.publish(ctx, rq, f, 0)
 }
 
-// review compares a file with the former version, which may be nil, and gives p its history. It refuses the mistakes.
+// review compares a file with the previous version, former, which may be nil, and sets the version history of p. It
+// returns an error if it suspects a mistake that the request does not allow.
 func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *storage.Publication, returnsTo uint64) (model.PublishResult, error) {
 	view := s.compare(ctx, rq, f, former)
 	view.addNew()
@@ -103,24 +108,24 @@ func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *sto
 		view.excuse(ctx, rq, former, kept)
 	}
 	result := view.finish()
-	mistakes, warnings := s.judgeSites(rq, p, former)
+	mistakes, warnings := s.checkSites(rq, p, former)
 	result.Warnings = warnings
-	// The user has chosen the values of an undo before, and those of an unchanged file too.
+	// Don't question the values of an undo or of an unchanged file, because the user has published them before.
 	if returnsTo == 0 && result.New+result.Changed+result.Dropped > 0 {
 		mistakes = append(mistakes, view.mistakes...)
 	}
-	if err := rq.Allowed.Refuse(model.CodeInvalid, mistakes...); err != nil {
+	if err := rq.AllowedMistakes.Refuse(model.CodeInvalid, mistakes...); err != nil {
 		return model.PublishResult{}, err
 	}
 	own := p.Kept()[0]
-	own.PublishedBy, own.ReturnsTo = rq.By, returnsTo
+	own.PublishedBy, own.ReturnsTo = rq.CallerName, returnsTo
 	own.New, own.Changed = result.New, result.Changed
 	own.Dropped = result.Dropped
 	p.Versions = withVersion(kept, own)
 	return result, nil
 }
 
-// publish makes a file the next version. returnsTo is 0 unless that is an undo.
+// publish makes a file the next version. For an undo, returnsTo is the version that it returns to; otherwise it is 0.
 func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uint64) (none model.PublishResult, _ error) {
 	former, next := s.find(rq.Name), s.without(rq.Name)
 	p := storage.Publication{
@@ -137,7 +142,7 @@ func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uin
 	if err != nil {
 		return none, err
 	}
-	if former != nil && result.New+result.Changed+result.Dropped == 0 && p.Selector == former.Selector && !s.isHeld(former) {
+	if former != nil && result.New+result.Changed+result.Dropped == 0 && p.Selector == former.Selector && !s.needsNewVersion(former) {
 		result.Unchanged, result.PublicationStatus = true, s.status(former, f)
 		result.History = former.History()
 		return result, nil
@@ -146,8 +151,9 @@ func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uin
 		return none, err
 	}
 	for _, at := range s.sites {
-		// A site whose labels hold both already must not keep the new version from all others.
-		if rival := next.rival(&p, at); rival != "" && (former == nil || s.rival(former, at) == "") {
+		// Refuse only new overlaps. A site whose labels already match both publications must not block the new version
+		// for all other sites.
+		if rival := next.overlappingAt(&p, at); rival != "" && (former == nil || s.overlappingAt(former, at) == "") {
 			return none, model.Errorf(model.CodeConflict, "publication %s has some of the same ids, and also goes to %s; remove those ids from one file, or choose other sites with a selector", rival, at.Cluster)
 		}
 	}
@@ -159,15 +165,16 @@ func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uin
 	return result, next.add(ctx, rq, &p, f)
 }
 
-// isHeld reports whether only a new version can reach some site, as after a restore of the state.
-func (s *State) isHeld(p *storage.Publication) bool {
-	return s.isSuspended(p) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.Fence > s.record.Stamp || at.isAhead(p) })
+// needsNewVersion reports whether some site can only be reached by a new version, as after a restore of the control
+// plane. Then even an unchanged file is published.
+func (s *State) needsNewVersion(p *storage.Publication) bool {
+	return s.isSuspended(p) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.HighestStamp > s.record.Stamp || at.isAhead(p) })
 }
 
 // read visits the objects of a stored publication.
 func (rq *Request) read(ctx context.Context, p *storage.Publication, visit func(model.Object)) error {
-	return rq.Archive.ReadPublished(ctx, rq.Deployment.Key, p, func(export io.Reader) error {
-		_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
+	return rq.Archive.ReadPublicationFile(ctx, rq.Deployment.Key, p, func(export io.Reader) error {
+		_, err := objects.WriteInBatches(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
 			for _, o := range batch {
 				visit(o)
 			}
@@ -177,8 +184,10 @@ func (rq *Request) read(ctx context.Context, p *storage.Publication, visit func(
 	})
 }
 
-// sharing returns the stamps of the publications that have some id of a file. One that is suspended or lost is compared
-// when it is published again. Until then, a lost one shares what it has shared with the former version, which may be nil.
+// sharing returns the stamps (version timestamps) of the other publications that have an object id in common with f.
+//
+// A publication that is suspended, or whose file is lost, is compared only when it is published again. Until then, one
+// with a lost file counts as overlapping if it overlapped with former, the previous version. former may be nil.
 func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *storage.Publication) (stamps []int64, _ error) {
 	for _, other := range s.record.All {
 		if s.isSuspended(&other) {
@@ -189,10 +198,10 @@ func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *stora
 			_, isCommon := f.find(o)
 			isShared = isShared || isCommon
 		}); err != nil {
-			if !rq.Archive.HasLostPublished(ctx, s.key, &other) {
-				return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", backup.MessageOf(err))
+			if !rq.Archive.IsPublicationFileLost(ctx, s.key, &other) {
+				return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", backup.ViewerMessage(err))
 			}
-			rq.Warn("the ids were not compared with all other publications: " + backup.MessageOf(err))
+			rq.Warn("the ids were not compared with all other publications: " + backup.ViewerMessage(err))
 			isShared = former != nil && shareIDs(former, &other)
 		}
 		if isShared {
@@ -202,7 +211,7 @@ func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *stora
 	return stamps, nil
 }
 
-// without returns the next state, which lacks a publication.
+// without returns a copy of the state with a higher stamp and without the named publication.
 func (s *State) without(name string) *State {
 	next := *s
 	next.record.Stamp = max(s.record.Stamp+1, time.Now().UnixMilli())
@@ -210,7 +219,8 @@ func (s *State) without(name string) *State {
 	return &next
 }
 
-// add stores the file first, so that the record never names a file which is missing.
+// add stores the file of a new version, and then commits the record. In this order, the record never refers to a
+// missing file.
 func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f *file) error {
 	packed, err := f.pack(s.key)
 	if err != nil {
@@ -219,7 +229,7 @@ func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f 
 	own := &p.Versions[len(p.Versions)-1]
 	p.Sum = sumOf(packed)
 	own.Sum = p.Sum
-	if err := rq.Archive.PutPublished(ctx, s.key, p, packed, rq.Warn); err != nil {
+	if err := rq.Archive.PutPublicationFile(ctx, s.key, p, packed, rq.Warn); err != nil {
 		return err
 	}
 	s.record.All = append(s.record.All, *p)
@@ -247,7 +257,8 @@ func errNoPublication(name string) error {
 	return model.Errorf(model.CodeNotFound, "the deployment has no publication %.100q", name)
 }
 
-// commit reads the record again, because imports may have renewed their leases in it while the file was checked.
+// commit stores the changed publications with an event, and prunes the files that are no longer kept. It reads the
+// record again first, because imports may have renewed their leases in it while the file was checked.
 func (s *State) commit(ctx context.Context, rq *Request, reason, message string) error {
 	const attempts = 5
 	event := model.Event{At: time.Now().UTC(), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: s.key, Reason: reason, Message: message, RequestID: rq.ID}
@@ -262,7 +273,7 @@ func (s *State) commit(ctx context.Context, rq *Request, reason, message string)
 			err = rq.Apply(command)
 		}
 		if err == nil {
-			rq.Archive.PrunePublished(ctx, s.key, rq.Name, s.record.Stamp, s.find(rq.Name))
+			rq.Archive.PrunePublicationFiles(ctx, s.key, rq.Name, s.record.Stamp, s.find(rq.Name))
 		}
 		if model.CodeOf(err) != model.CodeConflict || attempt == attempts {
 			return err

@@ -9,17 +9,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file judges which sites a version reaches. A version without a selector keeps that of the former one, so after a
-// trial at one site, the usual job would leave all other sites with their old objects.
+// This file checks which sites a version reaches. A version without a selector inherits the selector of the previous
+// version. So after a user has tried a file at one site (a trial), the next routine publish would silently leave all
+// other sites with their old objects.
 
 // trial describes the sites that earlier versions of a publication went to, and that a version leaves out.
 type trial struct {
 	left []string
-	// selectors are the earlier ones that match some of those sites, the newest first.
+	// selectors holds the earlier selectors that match some of the left-out sites, the newest first.
 	selectors []string
 }
 
-// trialOf compares the selector of p with those of former and its earlier versions. former may be nil, or p itself.
+// trialOf returns the sites that the selector of p leaves out, although former or one of its earlier versions matched
+// them. former may be nil, or p itself.
 func (s *State) trialOf(p, former *storage.Publication) (t trial) {
 	if former == nil || p.Selector == "" {
 		return t
@@ -50,7 +52,7 @@ func (s *State) trialOf(p, former *storage.Publication) (t trial) {
 	return t
 }
 
-// wayBack returns the flags that end a trial.
+// wayBack returns the command-line flags that publish to the left-out sites again.
 func (t trial) wayBack() string {
 	if t.selectors[0] == "" {
 		return "--all-clusters"
@@ -58,9 +60,10 @@ func (t trial) wayBack() string {
 	return "-l " + shell.Quote(t.selectors[0])
 }
 
-// judgeSites returns what is wrong with the sites of a version, and gives p its FormerSelectors. A selector that the caller
-// has given is no mistake, so it gets only warnings. former may be nil.
-func (s *State) judgeSites(rq *Request, p, former *storage.Publication) (mistakes []model.Mistake, warnings []string) {
+// checkSites reports whether the selector of p leaves out earlier sites or matches no site, and sets p.FormerSelectors.
+// It returns such a finding as a mistake if the selector is inherited, and at most as a warning if the caller gave the
+// selector. former may be nil.
+func (s *State) checkSites(rq *Request, p, former *storage.Publication) (mistakes []model.Mistake, warnings []string) {
 	t, isGiven := s.trialOf(p, former), rq.Selector != ""
 	p.FormerSelectors = t.selectors
 	switch {

@@ -1,10 +1,11 @@
-// Package publications brings named files of objects to the sites of a deployment, and keeps them there. Any node
-// checks and stores a file ([State.Publish]), and the leader's [Courier] delivers it. ../DESIGN.md has the steps.
+// Package publications delivers named files of objects to the sites of a deployment, and keeps them there. Any node
+// validates and stores a file ([State.Publish]), and the leader's [Distributor] delivers it. ../DESIGN.md has the
+// steps.
 //
-// What it promises: no delivery takes a volume back to an older version. A site counts as having a version only if its
-// guard has reported that version's mark. A delivery deletes nothing.
+// Guarantees: no delivery takes a volume back to an older version. A site counts as having a version only if its guard
+// has reported that version in the volume's ledger. A delivery deletes nothing.
 //
-// Goroutines: Courier.Lead owns them, and waits for them before it returns.
+// Goroutines: Distributor.Lead owns them, and waits for them before it returns.
 package publications
 
 import (
@@ -26,14 +27,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// State is what the control plane knows of a deployment's publications and sites. The API and the leader both decide
-// by it, so the cause that a user reads is the one that holds the delivery.
+// State is what the control plane knows of a deployment's publications and sites. Both the API and the leader use it,
+// so the reason that a user sees for a delay is the reason that really blocks the delivery.
 type State struct {
 	key    string
 	record storage.Publications
-	// readStamp is that of the record before any change.
+	// readStamp is the value of record.Stamp when the record was read. It detects concurrent changes.
 	readStamp int64
-	// restored is storage.Restored.ID.
+	// restored identifies the last restore of the control plane from a backup (storage.Restored.ID).
 	restored string
 	// sites are sorted by their names.
 	sites []*site
@@ -43,17 +44,20 @@ type State struct {
 type site struct {
 	model.UnitStatus
 	labels labels.Set
-	// ledger is empty if the unit's record may describe another volume than the one that serves.
+	// ledger lists the published versions on the site's volume. It is empty if the unit record may describe a different
+	// volume than the one in use.
 	ledger                 guarded.Ledger
 	isOffline, isRestoring bool
-	// stuckRestore is the message of a restore that holds the deliveries and is stuck, or "".
+	// stuckRestore is the message of a stuck restore that blocks the deliveries, or "".
 	stuckRestore string
-	// importEnd is from storage.Publications.Imports, see imports.go.
+	// importEnd is when the lease of the last overwriting import at this site ends, in Unix milliseconds, or 0. See
+	// imports.go.
 	importEnd int64
 }
 
-// Read returns the state of one cluster, or of all if cluster is "". r must show all projects.
-func Read(r storage.Reader, key, cluster string) (*State, error) {
+// ReadState returns the publications of a deployment, with its site in the given cluster, or with all its sites if
+// cluster is "". r must not be restricted to a project.
+func ReadState(r storage.Reader, key, cluster string) (*State, error) {
 	record, unread := storage.ReadPublications(r, key)
 	restored, _, err := storage.ReadRestored(r)
 	prefix := storage.UnitsOf(key)
@@ -74,7 +78,8 @@ func Read(r storage.Reader, key, cluster string) (*State, error) {
 	return s, err
 }
 
-// switchNotice is how long a unit's record may name the old claim after a restore. Later, the site has been replaced.
+// switchNotice is how long a unit record may still name the old claim after a restore has ended. After this time, a
+// different claim means that the site's machine was replaced.
 const switchNotice = 5 * time.Minute
 
 func (at *site) read(r storage.Reader, key string) error {
@@ -83,13 +88,14 @@ func (at *site) read(r storage.Reader, key string) error {
 	}
 	var health model.ClusterHealth
 	restore, err := storage.ReadObjectRestore(r, key, at.Cluster)
-	wishes, unread := storage.WishesAt(r, at.Cluster)
+	wishes, unread := storage.RecoveryRequestsAt(r, at.Cluster)
 	err = cmp.Or(err, unread, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
 	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health) || health.IsSilent()
 	hasSwitched := !restore.SwitchedAt.IsZero() && (!restore.Step.HasEnded() || time.Since(restore.EndedAt) < switchNotice)
 	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
-	// A checkout without prices sells nothing, so a new machine begins no history of its own.
-	isWished := slices.Contains(wishes, key) || restore.Wish != 0 && restore.Step == model.RestoreMending && !hasSwitched
+	// A replaced machine gets no publication until its objects are recovered. Without published data such as prices,
+	// the application can't create new data there that would conflict with the recovery.
+	isWished := slices.Contains(wishes, key) || restore.SiteReplaced != 0 && restore.Step == model.RestoreMending && !hasSwitched
 	at.isRestoring = isMoving || isWished || restore.Step == model.RestoreFilling
 	if restore.Stuck && restore.MayBeCanceled() && at.isRestoring {
 		at.stuckRestore = restore.Message
@@ -113,7 +119,9 @@ func (at *site) matches(p *storage.Publication) bool {
 	return err == nil && selector.Matches(at.labels)
 }
 
-// markID identifies a version on the site's volume. Other collections or partitions are other folders, without it.
+// markID returns the id under which the site's volume records that it has version p. The id also depends on the
+// volume's collections and partitions, because changing them makes the data grid use other folders, which lack the
+// published objects. An overwriting import changes the id too.
 func (at *site) markID(p *storage.Publication) string {
 	v := cmp.Or(at.Volume, &model.UnitVolume{})
 	text := fmt.Appendln(nil, p.Stamp, v.Path, v.Collections, v.Partitions)
@@ -123,10 +131,14 @@ func (at *site) markID(p *storage.Publication) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
-func (at *site) has(p *storage.Publication) bool { return at.ledger.Mark(p.Name).ID == at.markID(p) }
+func (at *site) has(p *storage.Publication) bool {
+	return at.ledger.EntryFor(p.Name).ID == at.markID(p)
+}
 
 // isAhead reports whether the site has a later version than the state, as after a restore of etcd itself.
-func (at *site) isAhead(p *storage.Publication) bool { return at.ledger.Mark(p.Name).Stamp > p.Stamp }
+func (at *site) isAhead(p *storage.Publication) bool {
+	return at.ledger.EntryFor(p.Name).Stamp > p.Stamp
+}
 
 // wantedAt returns the publications that a site shall have.
 func (s *State) wantedAt(at *site) (wanted []*storage.Publication) {
@@ -138,7 +150,7 @@ func (s *State) wantedAt(at *site) (wanted []*storage.Publication) {
 	return wanted
 }
 
-// find returns nil if there is no such publication.
+// find returns the publication with the given name, or nil.
 func (s *State) find(name string) *storage.Publication {
 	if i := slices.IndexFunc(s.record.All, func(p storage.Publication) bool { return p.Name == name }); i >= 0 {
 		return &s.record.All[i]
@@ -152,8 +164,8 @@ func shareIDs(a, b *storage.Publication) bool {
 	return slices.Contains(a.Shares, b.Stamp) || slices.Contains(b.Shares, a.Stamp)
 }
 
-// rival returns the name of another publication that would write some of the same objects at a site, or "".
-func (s *State) rival(p *storage.Publication, at *site) string {
+// overlappingAt returns the name of another publication that would write some of the same objects at a site, or "".
+func (s *State) overlappingAt(p *storage.Publication, at *site) string {
 	for i := range s.record.All {
 		other := &s.record.All[i]
 		if shareIDs(p, other) && at.matches(p) && at.matches(other) {
@@ -163,9 +175,9 @@ func (s *State) rival(p *storage.Publication, at *site) string {
 	return ""
 }
 
-// cause says why a matching site lacks a publication. DeliveryUnderway means that nothing holds the delivery.
+// cause says why a matching site lacks a publication. DeliveryUnderway means that nothing blocks the delivery.
 func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason, message string) {
-	switch rival := s.rival(p, at); {
+	switch rival := s.overlappingAt(p, at); {
 	case at.isOffline:
 		return model.DeliveryOffline, "the site is offline"
 	case s.isSuspended(p) || at.isAhead(p):
@@ -187,12 +199,13 @@ func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason,
 		"(oprc-pm clusters upgrade, or clusters join), and run oprc-pm rollout restart %s --cluster %s", s.key, at.Cluster)
 }
 
-// List describes the publications of a deployment, at one site or, with "", at all. r must show all projects.
+// List returns the status of a deployment's publications at one site, or at all sites if cluster is "". r must not be
+// restricted to a project.
 func List(r storage.Reader, key, cluster string) (all []model.PublicationStatus, _ error) {
 	if record, err := storage.ReadPublications(r, key); len(record.All) == 0 {
 		return nil, err // most deployments have none, and may have a thousand sites
 	}
-	s, err := Read(r, key, cluster)
+	s, err := ReadState(r, key, cluster)
 	var unmatched []string
 	for _, at := range s.sites {
 		if !slices.ContainsFunc(s.wantedAt(at), func(p *storage.Publication) bool { return p.Selector != "" }) {
@@ -207,7 +220,8 @@ func List(r storage.Reader, key, cluster string) (all []model.PublicationStatus,
 	return all, err
 }
 
-// status names the skipped objects if it gets the publication's file.
+// status returns the delivery status of p across the sites. If f, the publication's file, is not nil, the status also
+// lists the ids of the objects that sites have skipped.
 func (s *State) status(p *storage.Publication, f *file) model.PublicationStatus {
 	status := model.PublicationStatus{Publication: p.Publication, Suspended: s.isSuspended(p)}
 	for _, at := range s.sites {
@@ -215,10 +229,10 @@ func (s *State) status(p *storage.Publication, f *file) model.PublicationStatus 
 			continue
 		}
 		status.Sites++
-		if mark := at.ledger.Mark(p.Name); !at.has(p) {
+		if mark := at.ledger.EntryFor(p.Name); !at.has(p) {
 			status.Lacking = append(status.Lacking, s.lack(p, at))
 		} else if mark.Skipped > 0 {
-			status.Skipping = append(status.Skipping, model.SkippingSite{Cluster: at.Cluster, Objects: mark.Skipped, IDs: f.idsAt(mark.Places)})
+			status.Skipping = append(status.Skipping, model.SkippingSite{Cluster: at.Cluster, Objects: mark.Skipped, IDs: f.idsAt(mark.SkippedIndexes)})
 		}
 	}
 	return status
@@ -226,7 +240,7 @@ func (s *State) status(p *storage.Publication, f *file) model.PublicationStatus 
 
 func (s *State) lack(p *storage.Publication, at *site) model.LackingSite {
 	lack := model.LackingSite{Cluster: at.Cluster}
-	had := at.ledger.Mark(p.Name)
+	had := at.ledger.EntryFor(p.Name)
 	if had.Version < p.Version && had.ID == at.markID(&storage.Publication{Stamp: had.Stamp}) { // a publication that was removed has counted by itself
 		lack.Version = had.Version
 	}
@@ -239,9 +253,9 @@ func (s *State) lack(p *storage.Publication, at *site) model.LackingSite {
 	return lack
 }
 
-// At returns the names of the publications that a cluster shall have, and the number of their objects.
-func At(r storage.Reader, key, cluster string) (names []string, objects int, _ error) {
-	s, err := Read(r, key, cluster)
+// WantedAt returns the names of the publications that a cluster shall have, and the number of their objects.
+func WantedAt(r storage.Reader, key, cluster string) (names []string, objects int, _ error) {
+	s, err := ReadState(r, key, cluster)
 	if err != nil || len(s.sites) != 1 {
 		return nil, 0, err
 	}

@@ -1,17 +1,18 @@
-// Package restore replaces the objects on a deployment's volume in one cluster with those of a backup. A
-// request stores a record (storage.ObjectRestore), and the leader's [Restorer] takes its steps:
+// Package restore replaces the objects on a deployment's volume in one cluster with those of a backup. A request stores
+// a record (storage.ObjectRestore), and the leader's [Restorer] runs its steps:
 //
 //  1. Filling: an isolated data grid writes the backup to a second claim, while the class serves (fill.go).
 //  2. Switching: that claim becomes the live one, and the unit's data grid moves there.
 //  3. Saving: an isolated data grid reads the replaced claim into a backup (save.go).
 //
-// A mend has a further step before and after those, and may need no other (mend.go, wishes.go).
+// A recovery brings back the entries that a site has lost, as with a replaced disk. It has a further step before and
+// after those three, and may need only that step (recovery.go, replaced_sites.go).
 //
-// What it promises: no caller sees a part of a backup. A restore never fills again after its switch. A claim with
-// replaced objects is deleted only by a later restore, and only once a backup has them. Each
-// step is recorded before it begins and may be repeated, so any leader can go on.
+// Guarantees: no caller sees a partly restored backup. A restore never fills again after its switch. A claim with
+// replaced objects is deleted only by a later restore, and only once a backup has them. Each step is recorded before it
+// begins and may be repeated, so any leader can continue.
 //
-// Package crm/kube has the calls to Kubernetes, and package crm/rollout holds changes back meanwhile.
+// Package crm/kube makes the calls to Kubernetes, and package crm/rollout delays changes to the unit meanwhile.
 //
 // Goroutines: Restorer.Lead owns them, and waits for them before it returns.
 package restore

@@ -11,13 +11,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// facts is a restore's record, with what the state says about its subject now.
+// facts is a restore's record, together with the current state of its deployment and cluster.
 type facts struct {
 	storage.ObjectRestore
-	// deployment is empty if it does not exist, and units are its records in the cluster.
+	// deployment is the zero value if the deployment no longer exists. units holds its unit records in the cluster.
 	deployment model.Deployment
 	units      []model.UnitStatus
-	// presentOwner and presentRestored are the present values of Owner and Restored.
+	// presentOwner and presentRestored are the current values of what the record saved as Owner and Restored when the
+	// restore was requested.
 	presentOwner, presentRestored string
 	hasCluster                    bool
 }
@@ -51,7 +52,7 @@ func readFacts(r storage.Reader, key, cluster string) (f facts, err error) {
 	return f, err
 }
 
-// ending returns why the restore has lost its subject for good, or "".
+// ending returns why the restore can never continue, such as a deleted deployment, or "".
 func (f *facts) ending() string {
 	switch d := &f.deployment; {
 	case d.Key == "" || d.DeletionRequestedAt != nil || !d.CreatedAt.Equal(f.Created):
@@ -64,12 +65,13 @@ func (f *facts) ending() string {
 	return ""
 }
 
-// stays reports whether the restore can go on with a unit. A mend can also wait for its successor.
+// stays reports whether the restore can continue with a unit. A recovery can also wait for the successor of a unit that
+// is being deleted.
 func (f *facts) stays(u model.UnitStatus) bool {
 	return u.Phase != model.UnitDeleting || f.Step == model.RestoreMending && u.Successor != ""
 }
 
-// objection returns why the restore must not switch, or "".
+// objection returns why the restore must not switch the unit to the new claim, or "".
 func (f *facts) objection() string {
 	unit, err := records.UnitToRestore(f.units)
 	switch ending := f.ending(); {

@@ -17,38 +17,43 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// mostFills is how often the objects are written before a difference ends the restore. A power cut explains one.
-const mostFills = 3
+// maxFillAttempts is how many times the objects are written to the new claim before a mismatch with the backup cancels
+// the restore. A single mismatch can be caused by a power cut.
+const maxFillAttempts = 3
 
-// filling is how far this leader has come with the first step. A new leader begins again, and finds most objects
-// written.
+// filling is this leader's progress in the step Filling. It is not stored: a new leader starts the step again, and
+// finds most objects already written.
 type filling struct {
-	// export reads the backup, once that was found intact.
+	// export writes the backup's objects to a writer. It is nil until the backup was verified.
 	export func(context.Context, io.Writer) error
-	// writtenBy is the process of the data grid that has taken all objects, and digest is theirs.
+	// writtenBy identifies the data grid process that has accepted all objects, and digest is the digest of those
+	// objects.
 	writtenBy string
 	digest    objects.Digest
-	// spools means that some objects reach the files only when the data grid's pod starts anew.
+	// spools means that some objects could not be written with calls. They wait in a spool folder, and reach the data
+	// grid's files only when its pod is recreated.
 	spools bool
-	// isCleared means that the claim which was in the way is saved, or was given up.
+	// isCleared means that the objects on an old claim with the new claim's name were backed up, or were given up as
+	// unreadable.
 	isCleared bool
-	// isCompared means that a later process has returned the same objects, from the volume with volumeID.
+	// isCompared means that the data grid, after a restart, returned the same objects as were written. volumeID
+	// identifies the volume that it read them from.
 	isCompared bool
 	volumeID   string
-	spoilt     int
+	mismatches int
 }
 
 var errRestarting error = &kube.Error{Kind: kube.ErrNotYet, Message: "the isolated data grid restarts, so that its files are on the disk"}
 
-// fill writes the backup to the new claim, compares it, and records the switch.
+// fill writes the backup to the new claim, verifies the result, and advances the record to the step Switching.
 func (w *worker) fill(ctx context.Context, f *facts, site *kube.Restoration) error {
 	if !w.filling.isCompared {
 		err := w.fillClaim(ctx, f, site)
 		if errors.Is(err, objects.ErrNotWritten) {
 			w.filling.writtenBy = ""
-			w.filling.spoilt++
+			w.filling.mismatches++
 		}
-		if refusal, isFinal := errors.AsType[finalError](err); isFinal || w.filling.spoilt >= mostFills {
+		if refusal, isFinal := errors.AsType[finalError](err); isFinal || w.filling.mismatches >= maxFillAttempts {
 			w.Archive.Logger.Warn("restore of objects is canceled", "deployment", w.key, "cluster", w.cluster, "err", err, "cause", errors.Unwrap(err))
 			if isFinal {
 				err = refusal.error
@@ -59,14 +64,14 @@ func (w *worker) fill(ctx context.Context, f *facts, site *kube.Restoration) err
 			return err
 		}
 	}
-	// The live data grid would have to wait for the claim.
+	// Remove the isolated data grid first, or the live data grid would have to wait for the claim.
 	if err := site.Close(ctx); err != nil {
 		return err
 	}
 	return w.record(ctx, f, model.RestoreSwitching, "")
 }
 
-// finalError is an error that no further attempt can mend.
+// finalError is an error that no retry can fix.
 type finalError struct{ error }
 
 func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration) error {
@@ -84,13 +89,13 @@ func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration
 		return err
 	}
 	if w.filling.writtenBy == "" {
-		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g *grids.Map) error { return w.writeWithinRoom(ctx, site, g) }); err != nil {
+		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g *grids.Map) error { return w.writeCheckingSpace(ctx, site, g) }); err != nil {
 			return err
 		}
 		w.filling.writtenBy = grid.Process
 	}
 	if grid.Process == w.filling.writtenBy {
-		// The platform syncs its files only when it opens them.
+		// Restart the data grid before the comparison, because it syncs its files to disk only when it opens them.
 		if err := site.Restart(ctx, grid); err != nil {
 			return err
 		}
@@ -104,12 +109,12 @@ func (w *worker) checkBackup(ctx context.Context, f *facts) error {
 	if w.filling.export != nil {
 		return nil
 	}
-	if err := w.takeTurn(ctx); err != nil {
+	if err := w.acquireSlot(ctx); err != nil {
 		return err
 	}
 	b, err := w.Archive.Find(ctx, w.key, f.Folder, f.Backup)
 	if err == nil {
-		w.filling.export, err = w.Archive.Check(ctx, b)
+		w.filling.export, err = w.Archive.VerifyAndOpen(ctx, b)
 	}
 	if code := model.CodeOf(err); code == model.CodeNotFound || code == model.CodeConflict {
 		return finalError{err}
@@ -117,7 +122,7 @@ func (w *worker) checkBackup(ctx context.Context, f *facts) error {
 	return err
 }
 
-// unsavedError is why the objects on a claim that is in the way can't be saved.
+// unsavedError says why the objects on an old claim, which the restore must delete, can't be backed up.
 type unsavedError struct {
 	error
 	advice string
@@ -125,8 +130,9 @@ type unsavedError struct {
 
 func (e unsavedError) Unwrap() error { return e.error }
 
-// clearName saves the objects on a claim that is about to be deleted. It does that even if an earlier restore has, because
-// a missing disk may have returned under that claim. Only a person may give up objects that were never saved.
+// clearName backs up the objects on an old claim that has the new claim's name, and so is about to be deleted. It does
+// that even if an earlier restore already has, because a missing disk may since have returned under that claim. Only a
+// person may give up objects that were never backed up.
 func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration) error {
 	old, err := site.Replaced(ctx, f.Claim)
 	if err != nil || old == nil || w.filling.isCleared {
@@ -143,27 +149,28 @@ func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration
 	case err == nil:
 	case old.SavedAs == "":
 		return unsavedError{err, fmt.Sprintf("no backup has the objects on claim %s; to go on without them, run %s", f.Claim, kubectl)}
-	case time.Since(w.unreadableSince) < patienceForDisk:
+	case time.Since(w.unreadableSince) < unreadableClaimTimeout:
 		return unsavedError{err, fmt.Sprintf("claim %s was saved before, so the restore goes on after ten minutes, or after %s", f.Claim, kubectl)}
 	}
 	w.saved, w.filling.isCleared = "", true
 	return nil
 }
 
-// roomInterval is how often the free space is checked while objects are written.
-const roomInterval = 3 * time.Second
+// spaceCheckInterval is how often the free space is checked while objects are written.
+const spaceCheckInterval = 3 * time.Second
 
-// writeWithinRoom stops before the disk is full, because the classes that serve may write to it too.
-func (w *worker) writeWithinRoom(ctx context.Context, site *kube.Restoration, g *grids.Map) error {
-	lack := site.CheckRoom(ctx)
+// writeCheckingSpace writes the backup's objects, but stops before the disk is full, because running classes may write
+// to the same disk.
+func (w *worker) writeCheckingSpace(ctx context.Context, site *kube.Restoration, g *grids.Map) error {
+	lack := site.CheckDiskSpace(ctx)
 	if lack != nil {
 		return lack
 	}
 	ctx, stop := context.WithCancel(ctx)
 	var checking sync.WaitGroup
 	checking.Go(func() {
-		for lack == nil && wait.For(ctx, roomInterval) {
-			lack = site.CheckRoom(ctx)
+		for lack == nil && wait.For(ctx, spaceCheckInterval) {
+			lack = site.CheckDiskSpace(ctx)
 		}
 		stop()
 	})
@@ -179,7 +186,7 @@ func (w *worker) write(ctx context.Context, g *grids.Map) (err error) {
 	export, pipe := io.Pipe()
 	defer func() { _ = export.Close() }() // it ends the reading
 	reading.Go(func() { pipe.CloseWithError(w.filling.export(ctx, pipe)) })
-	w.filling.digest, w.filling.spools, err = g.Fill(ctx, export, w.progress.add)
+	w.filling.digest, w.filling.spools, err = g.LoadExport(ctx, export, w.progress.add)
 	if model.CodeOf(err) == model.CodeInvalid {
 		return finalError{err}
 	}
@@ -188,7 +195,7 @@ func (w *worker) write(ctx context.Context, g *grids.Map) (err error) {
 
 func (w *worker) compare(ctx context.Context, g *grids.Map) error {
 	if w.filling.spools {
-		if err := g.RequireMarks(ctx); err != nil {
+		if err := g.RequireGuard(ctx); err != nil {
 			return err
 		}
 	}

@@ -18,26 +18,27 @@ import (
 // stuckAfter is how long attempts may fail or wait without progress until the restore is reported as stuck.
 const stuckAfter = time.Minute
 
-// progress is what a worker has to say about its step.
+// progress is the status of a worker's current step, which the worker copies to the restore's record.
 type progress struct {
 	// mu guards the fields below.
 	mu      sync.Mutex
 	message string
 	objects int
-	// farthest has the highest count of each transfer, by its message. Only a higher one is progress.
+	// farthest holds the highest object count that each transfer has reached, keyed by its status message. Only a
+	// higher count is progress.
 	farthest map[string]int
 	// failingSince is when an attempt first failed or had to wait since the last progress, or zero.
 	failingSince time.Time
 }
 
-// begin starts over, at a new step.
+// begin resets the progress for a new step.
 func (p *progress) begin() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.message, p.objects, p.farthest, p.failingSince = "", 0, map[string]int{}, time.Time{}
 }
 
-// restart changes the message, as when a transfer begins.
+// restart sets the status message and resets the object count, as when a transfer begins.
 func (p *progress) restart(message string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -52,14 +53,14 @@ func (p *progress) add(objects int) {
 	}
 }
 
-// move notes progress that has no count.
+// move records progress that can't be counted in objects, so that the restore is not reported as stuck.
 func (p *progress) move() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.failingSince = time.Time{}
 }
 
-// fail notes why an attempt has ended, and reports whether that is news.
+// fail records why an attempt has ended, and reports whether the message differs from the previous one.
 func (p *progress) fail(message string) (isNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -76,7 +77,7 @@ func (p *progress) state() (message string, objects int, isStuck bool) {
 	return p.message, p.objects, !p.failingSince.IsZero() && time.Since(p.failingSince) >= stuckAfter
 }
 
-// explain describes an error for viewers.
+// explain describes an error in a form that users with the viewer role may see.
 func (w *worker) explain(err error) string {
 	if old, is := errors.AsType[unsavedError](err); is {
 		return w.explain(old.error) + "; " + old.advice
@@ -84,10 +85,11 @@ func (w *worker) explain(err error) string {
 	if known, is := errors.AsType[*kube.Error](err); is {
 		return crm.Printable(known.Message)
 	}
-	return backup.MessageOf(err)
+	return backup.ViewerMessage(err)
 }
 
-// report records the worker's progress. It returns false if the attempt that began with some facts must stop.
+// report stores the worker's progress in the restore's record. began is the state at the start of the running attempt.
+// report returns false if the state has since changed so that the attempt must stop.
 func (w *worker) report(ctx context.Context, began *facts) (goesOn bool) {
 	f, err := w.read(ctx, storage.ReadOptions{Consistency: storage.Stale})
 	switch {
@@ -108,13 +110,14 @@ func (w *worker) report(ctx context.Context, began *facts) (goesOn bool) {
 	}
 	var events []model.Event
 	if isStuck && !f.Stuck {
-		events = append(events, records.EventOf(&next, model.EventWarning, model.ReasonRestoreStuck, "the restore is stuck, and keeps trying: "+message))
+		events = append(events, records.NewEvent(&next, model.EventWarning, model.ReasonRestoreStuck, "the restore is stuck, and keeps trying: "+message))
 	}
 	_ = w.store(ctx, &f.ObjectRestore, next, events...) // the next report tries again
 	return true
 }
 
-// advance changes the record, if that still has the step that an attempt began with. change returns the events.
+// advance applies change to the restore's record, and stores it with the events that change returns. It does nothing if
+// the record is no longer at the step in began.
 func (w *worker) advance(ctx context.Context, began *facts, change func(now *facts, next *storage.ObjectRestore) ([]model.Event, error)) error {
 	f, err := w.read(ctx, storage.ReadOptions{Consistency: storage.Stale})
 	if err != nil || f.ID != w.id || f.Step != began.Step {
@@ -131,24 +134,25 @@ func (w *worker) advance(ctx context.Context, began *facts, change func(now *fac
 // record moves the restore to its next step.
 func (w *worker) record(ctx context.Context, began *facts, step model.RestoreStep, message string) error {
 	return w.advance(ctx, began, func(f *facts, next *storage.ObjectRestore) (events []model.Event, _ error) {
-		records.Enter(next, step, message)
+		records.SetStep(next, step, message)
 		switch step {
 		case model.RestoreSwitching:
 			next.VolumeID = w.filling.volumeID
 		case model.RestoreSaving:
 			next.SwitchedAt = time.Now().UTC()
 			if f.presentRestored != f.Restored {
-				// The switch may be long ago, and the backups since then must stay the latest.
+				// The record came back with a backup of the control plane, so the real switch may be long ago. Use the
+				// time of the request, so that the object backups made since then still count as the latest.
 				next.SwitchedAt = f.RequestedAt
 			}
-			events = append(events, records.EventOf(next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
+			events = append(events, records.NewEvent(next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
 		case model.RestoreDone, model.RestoreMending:
 			kind := model.EventNormal
 			next.SavedAs = w.saved
 			if w.saved == "" {
 				kind = model.EventWarning
 			}
-			events = append(events, records.EventOf(next, kind, model.ReasonRestoreDone, "backup "+f.Backup.ID+" is restored; "+message))
+			events = append(events, records.NewEvent(next, kind, model.ReasonRestoreDone, "backup "+f.Backup.ID+" is restored; "+message))
 		case model.RestoreCanceled:
 			events = append(events, records.CanceledEvent(next, cmp.Or(message, f.Message)))
 		default:
@@ -163,7 +167,7 @@ func (w *worker) store(ctx context.Context, old *storage.ObjectRestore, next sto
 		err = w.apply(ctx, w.term, command)
 	}
 	if next.Step != old.Step || next.Stuck != old.Stuck {
-		w.Changed(w.key) // also after an error, which leaves the outcome open
+		w.OnChange(w.key) // also after an error, which leaves the outcome open
 	}
 	return err
 }

@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	// atOnce is how many restores move objects at a time, see objects.Turns.
-	atOnce = 4
-	// scanEvery is how soon the leader finds a record that no event has announced, or whose deployment is gone.
+	// maxConcurrentRestores is how many restores may transfer objects at a time.
+	maxConcurrentRestores = 4
+	// scanEvery is the interval of the leader's scan of all restore records. The scan finds requests whose event was
+	// missed, and records whose deployment is gone.
 	scanEvery = time.Minute
 )
 
@@ -34,12 +35,12 @@ type Restorer struct {
 	Archive  *backup.Archive
 	Clusters Clusters
 	Grids    *grids.Service
-	// Offline reports whether a cluster is known not to answer.
-	Offline func(cluster string) bool
-	// Changed is told of a deployment whose restore has begun or ceased to hold changes back. Made is told of each
-	// backup of replaced objects.
-	Changed func(key string)
-	Made    func(key string, b model.ObjectBackup)
+	// IsOffline reports whether a cluster is known not to answer.
+	IsOffline func(cluster string) bool
+	// OnChange is called with the key of a deployment whose restore has begun or ceased to block rollouts. OnBackup is
+	// called with each backup that a restore makes.
+	OnChange func(key string)
+	OnBackup func(key string, b model.ObjectBackup)
 }
 
 // Lead runs a worker for each restore that has not ended, until ctx ends.
@@ -47,7 +48,7 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var running sync.Map
-	wake, turns := make(chan struct{}, 1), objects.NewTurns(atOnce)
+	wake, turns := make(chan struct{}, 1), objects.NewSemaphore(maxConcurrentRestores)
 	workers.Go(func() { r.followRequests(ctx, wake) })
 	tick := time.NewTicker(scanEvery)
 	defer tick.Stop()
@@ -59,13 +60,13 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 		case <-tick.C:
 			r.removeOrphans(ctx, term)
 		}
-		r.grantWishes(ctx, term)
+		r.startRequestedRecoveries(ctx, term)
 		for _, record := range r.records(ctx, false) {
 			place := [2]string{record.Deployment, record.Cluster}
 			if _, runs := running.LoadOrStore(place, true); runs {
 				continue
 			}
-			w := &worker{Restorer: r, term: term, id: record.ID, key: record.Deployment, cluster: record.Cluster, turns: turns}
+			w := &worker{Restorer: r, term: term, id: record.ID, key: record.Deployment, cluster: record.Cluster, semaphore: turns}
 			workers.Go(func() {
 				w.run(ctx)
 				running.Delete(place)
@@ -75,10 +76,11 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// These are in the events of a request, and of an agent that may have brought a wish.
+// These byte strings identify the events that may mean new work: a requested restore, and a connected agent, which may
+// be that of a replaced site that needs a recovery.
 var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + hub.EventConnected + `"`)
 
-// followRequests signals wake whenever there may be a new request, which stores an event.
+// followRequests watches the stored events, and signals wake for each one that may mean a new restore request.
 func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
 	for ; ctx.Err() == nil; wait.For(ctx, time.Second) {
 		watcher, err := r.Archive.Store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindEvent}})

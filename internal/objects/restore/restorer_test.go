@@ -42,7 +42,7 @@ func (w *world) says(f facts, parts ...string) {
 func (w *world) stall() facts {
 	w.Helper()
 	w.set("bad")
-	w.sim.SetFaults(sim.Faults{Volumes: platform.NeverBinds})
+	w.sim.SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
 	w.request(w.good)
 	return w.until("it is stuck", func(f facts) bool { return f.Stuck })
 }
@@ -184,7 +184,7 @@ func TestABackupThatCannotBeRestored(t *testing.T) {
 			"is gone":     os.Remove,
 			"partition 1": func(string) error { return nil },
 		} {
-			made, _, err := w.archive.Request(w.Context(), &backup.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(_ context.Context, to objects.Output) (int, error) {
+			made, _, err := w.archive.BackUpOnRequest(w.Context(), &backup.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(_ context.Context, to objects.Output) (int, error) {
 				_, err := io.WriteString(to, `{"oprc_pm_export":1,"deployment":"till","collections":["shops.Till"]}`+"\n"+`{"id":"a"}`+"\n"+`{"id":"b","partition":1}`+"\n"+`{"count":2}`+"\n")
 				return 2, err
 			})
@@ -243,7 +243,7 @@ func TestASaveThatFails(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var attempts atomic.Int64
 		w.depose()
-		w.archive.Spare = func(string) (int64, error) { attempts.Add(1); return 0, nil }
+		w.archive.SpareBytes = func(string) (int64, error) { attempts.Add(1); return 0, nil }
 		w.elect()
 		w.runs("till:1")
 		w.request(w.good)

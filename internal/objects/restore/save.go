@@ -12,10 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// patienceForDisk is how long the replaced claim may be unreadable, while the class runs on the new one.
-const patienceForDisk = 10 * time.Minute
+// unreadableClaimTimeout is how long a restore tries to back up an unreadable replaced claim before it gives up. The
+// class already runs on the new claim.
+const unreadableClaimTimeout = 10 * time.Minute
 
-// finish saves the objects that were replaced, and records the end.
+// finish runs the step Saving: it backs up the replaced objects, and records the end of the restore. A recovery returns
+// to its own step instead.
 func (w *worker) finish(ctx context.Context, f *facts, site *kube.Restoration) error {
 	claim := model.OtherClaim(f.Claim)
 	old, err := site.Replaced(ctx, claim)
@@ -54,8 +56,9 @@ func notSaved(f *facts, because string) string {
 	return "the replaced objects were not saved, because " + because + "; they stay on claim " + model.OtherClaim(f.Claim) + ", and the next restore saves them first"
 }
 
-// isUnreadable reports whether the isolated data grid has been the cause of all failures for long. That says
-// nothing about its claim while the unit is down too, as after a power cut.
+// isUnreadable reports whether all attempts to read the replaced claim have failed in the isolated data grid for
+// unreadableClaimTimeout. The time starts over while the unit itself is down, as after a power cut, because failures
+// then say nothing about the claim.
 func (w *worker) isUnreadable(f *facts, err error) bool {
 	code := model.CodeOf(err)
 	isOfGrid := errors.Is(err, kube.ErrNotYet) || code == model.CodeClusterFailed || code == model.CodeTooLarge
@@ -65,10 +68,12 @@ func (w *worker) isUnreadable(f *facts, err error) bool {
 	case w.unreadableSince.IsZero():
 		w.unreadableSince = time.Now()
 	}
-	return !w.unreadableSince.IsZero() && time.Since(w.unreadableSince) >= patienceForDisk
+	return !w.unreadableSince.IsZero() && time.Since(w.unreadableSince) >= unreadableClaimTimeout
 }
 
-// save backs up the objects on a replaced claim, and notes the backup on the claim. heir is that of Archive.SaveReplaced.
+// save backs up the objects on a replaced claim, and annotates the claim with the backup's id. heir is the id of the
+// backup that replaced those objects: entries that it lacks count as lost. If heir is "", a person has given the
+// objects up.
 func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, claim, heir string) error {
 	if w.saved == "" {
 		grid, err := site.Open(ctx, claim, false)
@@ -87,13 +92,13 @@ func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map, heir string
 		ctx = wait.OnProgress(ctx, w.progress.move)
 	}
 	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, heir, func(ctx context.Context, to objects.Output) (int, error) {
-		to.Slow = w.stepAside()
-		to.LeftOut = nil // the next restore deletes a claim that counts as saved
+		to.OnSlow = w.yieldSlotFunc()
+		to.OnUnreadable = nil // the next restore deletes a claim that counts as saved
 		return g.ExportAll(ctx, to, func() error { w.progress.add(1); return nil })
 	})
 	if err == nil {
 		w.saved = b.ID
-		w.Made(w.key, b)
+		w.OnBackup(w.key, b)
 	}
 	return err
 }

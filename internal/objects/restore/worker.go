@@ -16,46 +16,48 @@ import (
 )
 
 const (
-	// lookEvery is how often a worker records its progress, and looks for a reason to stop.
-	lookEvery = time.Second
-	// retryPause follows an attempt that has to wait or has failed, and stuckPause does so once the restore is stuck.
+	// reportInterval is how often a worker stores its progress, and checks whether it must stop.
+	reportInterval = time.Second
+	// retryPause is the delay after an attempt that failed or has to wait for the cluster. stuckPause replaces it once
+	// the restore is stuck.
 	retryPause, stuckPause = 500 * time.Millisecond, 10 * time.Second
-	// longestPause limits the pause after a transfer that has failed. It doubles, because each one may carry all
-	// objects over a slow link.
-	longestPause = 5 * time.Minute
+	// maxRetryDelay limits the delay after a failed transfer. The delay doubles with each failure, because each
+	// transfer may send all objects over a slow link.
+	maxRetryDelay = 5 * time.Minute
 )
 
 var errOffline = model.Errorf(model.CodeUnavailable, "the cluster is offline")
 
-// worker takes the steps of one restore. Only run uses its fields, except progress.
+// worker runs the steps of one restore. Only the goroutine of its run method uses the mutable fields, except progress.
 type worker struct {
 	*Restorer
 	term             uint64
 	id, key, cluster string
-	// turn is one of turns, or nil.
-	turns objects.Turns
-	turn  *objects.Turn
+	// semaphore limits how many restores transfer objects at a time. slot is the slot that this worker holds in it, or
+	// nil.
+	semaphore objects.Semaphore
+	slot      *objects.Permit
 
 	progress progress
-	// failedTransfers counts the transfers that have failed in this step. hasMoved means that the
-	// present attempt has begun one.
-	failedTransfers int
-	hasMoved        bool
-	filling         filling
-	mending         mending
-	// saved is a backup of replaced objects that their claim does not name yet. unreadableSince is when the
-	// attempts to read them began to fail.
+	// failedTransfers counts the transfers that have failed in this step. hasBegunTransfer means that the current
+	// attempt has begun a transfer.
+	failedTransfers  int
+	hasBegunTransfer bool
+	filling          filling
+	recovery         recoveryState
+	// saved is the id of a backup of the replaced objects, kept until their claim is annotated with it. unreadableSince
+	// is when the attempts to read that claim began to fail.
 	saved           string
 	unreadableSince time.Time
 }
 
 func (w *worker) run(ctx context.Context) {
-	defer w.endTurn()
-	w.Changed(w.key)
+	defer w.releaseSlot()
+	w.OnChange(w.key)
 	for step := model.RestoreStep(""); ctx.Err() == nil; {
 		f, err := w.read(ctx, storage.ReadOptions{})
 		if err != nil {
-			wait.For(ctx, lookEvery)
+			wait.For(ctx, reportInterval)
 			continue
 		}
 		if f.ID != w.id || f.Step.HasEnded() {
@@ -63,7 +65,7 @@ func (w *worker) run(ctx context.Context) {
 		}
 		if f.Step != step {
 			step, w.failedTransfers = f.Step, 0
-			w.mending, w.unreadableSince = mending{}, time.Time{}
+			w.recovery, w.unreadableSince = recoveryState{}, time.Time{}
 			w.progress.begin()
 		}
 		w.attempt(ctx, &f)
@@ -76,19 +78,20 @@ func (w *worker) read(ctx context.Context, opts storage.ReadOptions) (f facts, e
 	return storage.Query(ctx, w.Archive.Store, opts, func(r storage.Reader) (facts, error) { return readFacts(r, w.key, w.cluster) })
 }
 
-// attempt works on the recorded step, and pauses if that has to wait. It stops early if the step is overtaken.
+// attempt makes one attempt at the recorded step, and pauses afterwards if the step failed or has to wait. It stops
+// early if the record or the unit changes meanwhile, as when a user cancels the restore.
 func (w *worker) attempt(ctx context.Context, f *facts) {
 	ctx, stop := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer stop()
 	watching.Go(func() {
-		for wait.For(ctx, lookEvery) && w.report(ctx, f) {
+		for wait.For(ctx, reportInterval) && w.report(ctx, f) {
 		}
 		stop()
 	})
-	w.hasMoved = false
-	err := w.take(ctx, f)
+	w.hasBegunTransfer = false
+	err := w.runStep(ctx, f)
 	if refusal, is := errors.AsType[*kube.Error](err); is && errors.Is(err, kube.ErrNotSwitched) {
 		err = w.record(ctx, f, model.RestoreCanceling, refusal.Message)
 	}
@@ -102,20 +105,20 @@ func (w *worker) attempt(ctx context.Context, f *facts) {
 	if _, _, isStuck := w.progress.state(); isStuck {
 		pause = stuckPause
 	}
-	if w.hasMoved && !errors.Is(err, kube.ErrNotYet) {
-		pause = max(pause, wait.Backoff(w.failedTransfers, time.Second, longestPause))
+	if w.hasBegunTransfer && !errors.Is(err, kube.ErrNotYet) {
+		pause = max(pause, wait.Backoff(w.failedTransfers, time.Second, maxRetryDelay))
 		w.failedTransfers++
 	}
 	if pause >= stuckPause {
-		w.endTurn()
+		w.releaseSlot()
 	}
 	if w.report(ctx, f) {
 		wait.For(ctx, pause)
 	}
 }
 
-// take works on the recorded step until it has recorded the next one, or returns why it can't.
-func (w *worker) take(ctx context.Context, f *facts) error {
+// runStep works on the recorded step until it has recorded the next step, or returns why it can't.
+func (w *worker) runStep(ctx context.Context, f *facts) error {
 	switch objection := f.objection(); {
 	case f.Step == model.RestoreMending && f.ending() != "":
 		return w.record(ctx, f, model.RestoreCanceled, f.ending())
@@ -125,12 +128,12 @@ func (w *worker) take(ctx context.Context, f *facts) error {
 		return w.record(ctx, f, model.RestoreCanceled, "the cluster was deleted")
 	case f.Step == model.RestoreFilling && objection != "":
 		return w.record(ctx, f, model.RestoreCanceling, objection)
-	case w.Offline(w.cluster):
-		w.endTurn()
+	case w.IsOffline(w.cluster):
+		w.releaseSlot()
 		w.unreadableSince = time.Time{}
 		return errOffline
 	case f.Step == model.RestoreMending:
-		return w.mend(ctx, f)
+		return w.recoverLosses(ctx, f)
 	}
 	unit := model.DeploymentUnit{ID: f.Unit, DeploymentKey: w.key, PackageName: f.deployment.PackageName, ClassKey: f.deployment.ClassKey, Volume: &f.Volume}
 	if f.Step == model.RestoreSaving {
@@ -155,8 +158,8 @@ func (w *worker) take(ctx context.Context, f *facts) error {
 	}
 }
 
-// cancel cleans up, and records the end. A record from a backup of the state may not know of its switch, so the
-// cluster has the last word.
+// cancel cleans up in the cluster, and records the end of the restore. It asks the cluster whether the switch to the
+// new claim has already happened, because a record that came back with a backup of the control plane may not say so.
 func (w *worker) cancel(ctx context.Context, f *facts, site *kube.Restoration) error {
 	if err := site.Discard(ctx); err != nil {
 		return err
@@ -173,44 +176,46 @@ func (w *worker) cancel(ctx context.Context, f *facts, site *kube.Restoration) e
 	return w.record(ctx, f, model.RestoreCanceled, f.Message)
 }
 
-// takeTurn waits until this worker may move objects. It keeps the turn between its transfers, so that a restore
-// that has begun ends before others begin.
-func (w *worker) takeTurn(ctx context.Context) error {
-	if w.turn != nil {
+// acquireSlot waits for a slot in the semaphore that limits transfers of objects. The worker keeps the slot between its
+// transfers, so that a restore that has begun ends before others begin.
+func (w *worker) acquireSlot(ctx context.Context) error {
+	if w.slot != nil {
 		return nil
 	}
-	if w.turns.AreTaken() {
+	if w.semaphore.IsFull() {
 		w.progress.restart("waiting for other restores to end")
 	}
-	w.turn = w.turns.Take(ctx)
+	w.slot = w.semaphore.Acquire(ctx)
 	return context.Cause(ctx)
 }
 
-func (w *worker) endTurn() {
-	if w.turn != nil {
-		w.turn.End()
-		w.turn = nil
+func (w *worker) releaseSlot() {
+	if w.slot != nil {
+		w.slot.Release()
+		w.slot = nil
 	}
 }
 
-// transfer moves objects to or from an isolated data grid. what is the message meanwhile.
+// transfer connects to an isolated data grid, and calls move to write or read its objects. what is the status message
+// during the transfer.
 func (w *worker) transfer(ctx context.Context, grid model.RunningGrid, what string, move func(*grids.Map) error) error {
-	if err := w.takeTurn(ctx); err != nil {
+	if err := w.acquireSlot(ctx); err != nil {
 		return err
 	}
 	grid.Cluster = w.cluster
-	m, err := w.Grids.Isolated(ctx, w.key, grid, w.stepAside())
+	m, err := w.Grids.OpenIsolated(ctx, w.key, grid, w.yieldSlotFunc())
 	if err != nil {
 		return err
 	}
 	defer m.Close()
 	w.progress.restart(what)
-	w.hasMoved = true
+	w.hasBegunTransfer = true
 	return move(m)
 }
 
-// stepAside returns the objects.Output.Slow of the present turn.
-func (w *worker) stepAside() func() {
-	turn := w.turn
-	return func() { turn.StepAside() }
+// yieldSlotFunc returns a callback for objects.Output.OnSlow. The callback lets another restore use this worker's slot
+// while this one waits for a slow site.
+func (w *worker) yieldSlotFunc() func() {
+	turn := w.slot
+	return func() { turn.YieldSlot() }
 }

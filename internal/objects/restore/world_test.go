@@ -68,11 +68,11 @@ func inWorld(t *testing.T, test func(w *world)) {
 		w := &world{T: t, store: memory.New(fsm.NewMachine()), network: new(testnet.Network), depose: func() {}}
 		defer func() { w.depose(); _ = w.store.Close() }()
 		w.archive = &backup.Archive{
-			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), Setting: "backup.directory"}},
+			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), SettingName: "backup.directory"}},
 			Store:        w.store, Logger: slog.New(slog.DiscardHandler),
-			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
+			TempDir: func() (string, error) { return dir, nil }, SpareBytes: func(string) (int64, error) { return 1 << 30, nil },
 		}
-		w.sim = sim.StartFor(t, sim.Config{Name: site, Network: w.network, Platform: sim.NewPlatform(sim.PlatformConfig{})})
+		w.sim = sim.StartForTest(t, sim.Config{Name: site, Network: w.network, Platform: sim.NewPlatform(sim.PlatformConfig{})})
 		watched := w.network.Serve(t, http.HandlerFunc(func(to http.ResponseWriter, r *http.Request) {
 			w.sim.ServeHTTP(to, r)
 			if after := w.afterCall.Load(); after != nil {
@@ -139,14 +139,14 @@ func (w *world) elect() {
 	w.must(err)
 	w.relay = relay.New(fleets[0], inv, relay.DefaultConfig())
 	restorer := &Restorer{
-		Archive: w.archive, Clusters: relay.New(fleets[1], inv, relay.DefaultConfig()), Changed: c.Wake, Made: func(string, model.ObjectBackup) {},
-		Grids:   gridsOf(relay.New(fleets[1], inv, relay.DefaultConfig())),
-		Offline: func(name string) bool { view, _ := inv.Cluster(name); return !plan.Reachable(view.Health) },
+		Archive: w.archive, Clusters: relay.New(fleets[1], inv, relay.DefaultConfig()), OnChange: c.QueueReconcile, OnBackup: func(string, model.ObjectBackup) {},
+		Grids:     gridsOf(relay.New(fleets[1], inv, relay.DefaultConfig())),
+		IsOffline: func(name string) bool { view, _ := inv.Cluster(name); return !plan.Reachable(view.Health) },
 	}
 	ctx, cancel := context.WithCancel(w.Context())
 	var leading sync.WaitGroup
 	leading.Go(func() { _ = inv.Run(ctx) })
-	leading.Go(func() { c.Follow(ctx) })
+	leading.Go(func() { c.RunFleetSync(ctx) })
 	leading.Go(func() { c.Run(ctx, term) })
 	leading.Go(func() { restorer.Lead(ctx, term) })
 	w.depose = sync.OnceFunc(func() { cancel(); leading.Wait(); fleets[0].Close(); fleets[1].Close() })
@@ -266,10 +266,10 @@ func (w *world) backUp() backup.Backup {
 	f := w.facts()
 	grid, err := w.relay.RunningGrid(w.Context(), f.units[0])
 	w.must(err)
-	live, err := gridsOf(w.relay).Isolated(w.Context(), key, grid, nil)
+	live, err := gridsOf(w.relay).OpenIsolated(w.Context(), key, grid, nil)
 	w.must(err)
 	defer live.Close()
-	made, _, err := w.archive.Request(w.Context(), &backup.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(ctx context.Context, to objects.Output) (int, error) {
+	made, _, err := w.archive.BackUpOnRequest(w.Context(), &backup.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(ctx context.Context, to objects.Output) (int, error) {
 		return live.ExportAll(ctx, to, func() error { return nil })
 	})
 	w.must(err)
@@ -305,7 +305,7 @@ func (w *world) request(b backup.Backup) model.ObjectRestore {
 		next, err = records.New(r, &f.deployment, unit, b, claims)
 		return err
 	})
-	command, err := records.Request(f.ObjectRestore, &next, "")
+	command, err := records.RequestCommand(f.ObjectRestore, &next, "")
 	w.must(err)
 	w.apply(command)
 	return next.ObjectRestore
@@ -333,7 +333,7 @@ func (w *world) hasLostNothing() {
 	kept := map[string]bool{}
 	for _, b := range w.backups() {
 		var file bytes.Buffer
-		export, err := w.archive.Check(w.Context(), b)
+		export, err := w.archive.VerifyAndOpen(w.Context(), b)
 		w.must(err)
 		w.must(export(w.Context(), &file))
 		reader := objects.NewReader(&file)

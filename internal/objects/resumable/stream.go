@@ -1,9 +1,9 @@
-// Package resumable is a stream of bytes in both directions that outlasts its connections, and leaves room on a thin
-// link. Both ends run the same code.
+// Package resumable implements a bidirectional byte stream that survives the loss of its connection, and leaves
+// bandwidth for other traffic on a slow link. Both ends run the same code.
 //
-// A sender keeps its bytes until the other end has read them, and sends them again on the next connection. It measures
-// how long they take, and keeps only so many in flight that other traffic waits about half a second (window.go).
-// The frames (carry.go) are frozen, because guards outlive releases.
+// A sender keeps its bytes until the peer has read them, and sends them again on the next connection. It measures the
+// round-trip time, and limits the bytes in flight so that other traffic is delayed by about half a second (window.go).
+// The frame format (connection.go) must never change, because sites keep running the guards of older releases.
 package resumable
 
 import (
@@ -15,33 +15,36 @@ import (
 // ErrEnded means that the other end has ended the stream, or has forgotten it.
 var ErrEnded = errors.New("the other end has ended the stream")
 
-// Stream is one end. One goroutine may read while another one writes.
+// Stream is one end of a resumable stream. One goroutine may read while another one writes.
 type Stream struct {
 	// mu guards all fields below, and changed announces each change.
 	mu      sync.Mutex
 	changed sync.Cond
-	// out has the bytes from the offset acked on, which the other end has yet to read.
+	// out holds the written bytes that the peer has not acknowledged yet. acked is the stream offset of the first of
+	// them.
 	out   []byte
 	acked uint64
-	// in has the bytes from the offset read on, which have arrived.
+	// in holds the received bytes that Read has not returned yet. read is the stream offset of the first of them.
 	in   []byte
 	read uint64
 
 	window  window
 	carrier *carrier
-	// heardAt is the time of the last frame, and movedAt that of the last one with news.
-	heardAt, movedAt time.Time
-	err              error
+	// lastFrameAt is when the last frame arrived. movedAt is when the last frame with new data or a new acknowledgement
+	// arrived.
+	lastFrameAt, movedAt time.Time
+	err                  error
 }
 
 // New returns a stream without a connection.
 func New() *Stream {
-	s := &Stream{window: newWindow(), heardAt: time.Now(), movedAt: time.Now()}
+	s := &Stream{window: newWindow(), lastFrameAt: time.Now(), movedAt: time.Now()}
 	s.changed.L = &s.mu
 	return s
 }
 
-// Read implements io.Reader. It returns the cause of End once all bytes that have arrived are read.
+// Read implements io.Reader. After the stream has ended, it returns the remaining received bytes, and then the error
+// that ended the stream.
 func (s *Stream) Read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,18 +87,19 @@ func (s *Stream) end(cause error) {
 		return
 	}
 	if s.err = cause; s.carrier != nil {
-		s.carrier.deadline.Reset(goodbyePatience)
+		s.carrier.deadline.Reset(closeTimeout)
 	}
 	s.changed.Broadcast()
 }
 
 // State describes a stream at one moment.
 type State struct {
-	// Err is the cause of End, or nil.
+	// Err is the error that ended the stream, or nil if the stream is open.
 	Err error
-	// Silent is the time since the other end was last heard, and Still the time since bytes last moved.
-	Silent, Still time.Duration
-	// Sent and Received count the bytes that were read at the other end, and at this one.
+	// SinceLastFrame is the time since any frame arrived, including heartbeats. SinceProgress is the time since bytes
+	// were last received or acknowledged.
+	SinceLastFrame, SinceProgress time.Duration
+	// Sent counts the bytes that the peer has read, and Received counts the bytes that this end has read.
 	Sent, Received uint64
 }
 
@@ -103,5 +107,5 @@ type State struct {
 func (s *Stream) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return State{s.err, time.Since(s.heardAt), time.Since(s.movedAt), s.acked, s.read}
+	return State{s.err, time.Since(s.lastFrameAt), time.Since(s.movedAt), s.acked, s.read}
 }

@@ -64,8 +64,8 @@ func (l *link) carry(a, b *Stream, life time.Duration) {
 		var parts sync.WaitGroup
 		parts.Go(func() { l.forward(0, farA, farB) })
 		parts.Go(func() { l.forward(1, farB, farA) })
-		parts.Go(func() { a.Carry(nearA) })
-		b.Carry(nearB)
+		parts.Go(func() { a.RunOver(nearA) })
+		b.RunOver(nearB)
 		parts.Wait()
 		reset.Stop()
 	}
@@ -124,20 +124,20 @@ func TestSilenceAndRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := func(a, b *Stream) {
 			near, far := net.Pipe()
-			go a.Carry(near)
-			go b.Carry(far)
+			go a.RunOver(near)
+			go b.RunOver(far)
 		}
 		a, b := New(), New()
 		connect(a, b)
 		_, _ = b.Write([]byte("x"))
 		_, _ = a.Read(make([]byte, 1))
 		<-time.After(time.Hour)
-		if got := a.State(); got.Silent > pulse || got.Still != time.Hour {
+		if got := a.State(); got.SinceLastFrame > heartbeatInterval || got.SinceProgress != time.Hour {
 			t.Errorf("after an idle hour: got %+v", got)
 		}
 		silent, _ := net.Pipe()
 		began := time.Now()
-		if a.Carry(silent); time.Since(began) != longestSilence || a.State().Err != nil {
+		if a.RunOver(silent); time.Since(began) != idleTimeout || a.State().Err != nil {
 			t.Errorf("a silent connection has lasted %v, and left %+v", time.Since(began), a.State())
 		}
 		connect(a, New())

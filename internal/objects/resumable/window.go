@@ -3,13 +3,13 @@ package resumable
 import "time"
 
 const (
-	// These are the bytes that may be in flight: at least, at first, and at most.
+	// These are the minimum, initial and maximum number of bytes that may be in flight.
 	minWindow, firstWindow, maxWindow = 4 << 10, 16 << 10, 1 << 20
 	// allowedDelay is how long our bytes may wait in the queues of a link.
 	allowedDelay = 500 * time.Millisecond
-	// longestTrip is the round trip of the farthest link. A longer one is the queue of another stream, and we must
-	// not add our own to it.
-	longestTrip = time.Second
+	// maxBaseRoundTrip is the longest round-trip time that we assume for an idle link. Anything above it is queueing
+	// delay from another stream, and we must not add our own allowedDelay on top of that.
+	maxBaseRoundTrip = time.Second
 )
 
 // window decides how many bytes may be in flight.
@@ -19,9 +19,10 @@ type window struct {
 	trip time.Duration
 }
 
-func newWindow() window { return window{size: firstWindow, trip: longestTrip} }
+func newWindow() window { return window{size: firstWindow, trip: maxBaseRoundTrip} }
 
-// learn takes the round trip of a frame, and the bytes that were in flight with it. Their ratio is the rate.
+// learn adjusts the window size after a frame was acknowledged. took is the frame's round-trip time, and inFlight is
+// how many bytes were in flight when it was sent. Their ratio estimates the link's bandwidth.
 func (w *window) learn(inFlight int, took time.Duration) {
 	w.trip = min(w.trip, took)
 	const fastestGrowth = 4

@@ -12,29 +12,31 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/guarded"
 )
 
-// mostLookups is how many changed ids are looked up one by one. For more, a scan of the whole shard is quicker.
-const mostLookups = 10_000
+// maxLookups is how many changed ids are looked up one by one. For more, a scan of the whole shard is quicker.
+const maxLookups = 10_000
 
-// Changes implements a method of guarded.Source. It indexes only the objects that have changed.
+// Changes returns a snapshot of the objects in a shard that were written from sequence number since on. It indexes only
+// those objects, unless there are more than maxLookups: then it returns a snapshot of the whole shard. It implements a
+// method of guarded.Source.
 func (v *Volume) Changes(ctx context.Context, of guarded.Shard, since uint64) (guarded.Snapshot, error) {
 	if err := v.requireOwn(of); err != nil {
 		return nil, err
 	}
-	files, err := fjall.Open(ctx, of.Folder, fjall.Options{IndexBytes: v.budget, Salvage: of.WasFull, Since: &fjall.Since{Sequence: since, GroupOf: idOf}})
+	files, err := fjall.Open(ctx, of.Folder, fjall.Options{MaxIndexBytes: v.budget, Salvage: of.VolumeWasFull, Since: &fjall.SinceFilter{Sequence: since, GroupOf: idOf}})
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), unreadable(err))
 	}
 	ids := map[string]bool{}
 	err = files.KeysSince(since, func(key []byte) bool {
 		ids[string(idOf(key))] = true
-		return len(ids) <= mostLookups
+		return len(ids) <= maxLookups
 	})
-	if len(ids) > mostLookups {
+	if len(ids) > maxLookups {
 		files.Close()
 		return v.Snapshot(ctx, of)
 	}
 	if err == nil {
-		err = files.Complete(ctx, ids)
+		err = files.IndexGroups(ctx, ids)
 	}
 	if err != nil {
 		files.Close()
@@ -50,7 +52,7 @@ func idOf(key []byte) []byte {
 	return key
 }
 
-// changed is a snapshot of some ids.
+// changed is a snapshot that contains only the objects with the given sorted ids.
 type changed struct {
 	*fjall.Snapshot
 	ids []string
@@ -75,4 +77,4 @@ func (c changed) Scan(first string, visit func(guarded.Stored) error) error {
 }
 
 // Position implements guarded.Snapshot.
-func (c changed) Position() (next uint64, isTorn bool) { return c.Next(), c.IsTorn() }
+func (c changed) Position() (next uint64, isTorn bool) { return c.NextSequence(), c.IsTorn() }

@@ -26,7 +26,8 @@ const (
 	byteType, crdtMapType = "\x00", "\x01"
 )
 
-// scan joins the records of each id. It marks the errors of the files, and returns those of visit as they are.
+// scan assembles objects from their records, and visits them in order, from the id first on. It wraps errors from the
+// files in guarded.ErrUnreadable, and returns errors from visit unchanged.
 func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error) (stopped error) {
 	var o *object
 	err := files.Scan([]byte(first), func(r fjall.Record) error {
@@ -40,16 +41,16 @@ func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error)
 			o = newObject(string(id))
 		}
 		if r.InJournal && files.IsTorn() {
-			o.InDoubt, o.IsSalvaged = true, true
+			o.IsContentUncertain, o.IsExistenceUncertain = true, true
 		}
 		if o.add(key, r) {
 			return nil
 		}
 		continues, isEntry := continuesID(key)
 		if !continues {
-			return fmt.Errorf("%w: a record of kind %#.1x", fjall.ErrUnknown, key)
+			return fmt.Errorf("%w: a record of kind %#.1x", fjall.ErrUnknownFormat, key)
 		}
-		o.IsContinued = o.IsContinued || isEntry
+		o.HasZeroByteExtension = o.HasZeroByteExtension || isEntry
 		return nil
 	})
 	switch {
@@ -63,8 +64,9 @@ func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error)
 	return nil
 }
 
-// continuesID reports whether a key belongs to an id with a zero byte in it, and whether it is that of an entry.
-// A module can write such ids, but their keys are ambiguous.
+// continuesID takes the part of a key after its first zero byte, and reports whether that zero byte is part of the
+// object's id. isOfEntry reports whether the key then belongs to an entry. A WebAssembly module can write such ids, but
+// their keys are ambiguous.
 func continuesID(key []byte) (continues, isOfEntry bool) {
 	for _, rest, more := bytes.Cut(key, []byte{0}); more; _, rest, more = bytes.Cut(rest, []byte{0}) {
 		name, isEntry := bytes.CutPrefix(rest, []byte(entryKind))
@@ -82,7 +84,8 @@ func unreadable(err error) error { return fmt.Errorf("%w: %w", guarded.ErrUnread
 // object gathers the records of one id. Its metadata comes first.
 type object struct {
 	guarded.Stored
-	// settled is the lowest sequence number above that of the metadata.
+	// settled is the sequence number of the metadata record plus one, or 0 if there is none. An entry with this or a
+	// higher number was written after the metadata.
 	settled uint64
 	size    int
 }
@@ -91,12 +94,12 @@ func newObject(id string) *object {
 	return &object{Stored: guarded.Stored{Object: model.Object{ID: id, Entries: map[string]model.ObjectValue{}}}}
 }
 
-// add reports whether it has understood a record.
+// add adds a record to the object, and reports whether the record has a known format.
 func (o *object) add(key []byte, r fjall.Record) bool {
 	o.Sequence = max(o.Sequence, r.Sequence+1)
 	if name, isEntry := bytes.CutPrefix(key, []byte(entryKind)); isEntry {
 		// The platform writes an object entry by entry, and its metadata last.
-		o.InDoubt = o.InDoubt || r.Sequence >= o.settled
+		o.IsContentUncertain = o.IsContentUncertain || r.Sequence >= o.settled
 		return r.Deleted || o.addEntry(name, r.Value)
 	}
 	switch {
@@ -132,7 +135,7 @@ func (o *object) addEntry(key, value []byte) bool {
 	return hasName && len(rest) == 0 && (string(kind) == byteType || string(kind) == crdtMapType)
 }
 
-// cutCounted splits off some bytes that follow their length.
+// cutCounted splits a byte string with a uvarint length prefix off the start of b.
 func cutCounted(b []byte) (counted, rest []byte, ok bool) {
 	length, size := binary.Uvarint(b)
 	if size <= 0 || length > uint64(len(b)-size) {

@@ -61,8 +61,8 @@ func TestTheFilesGiveTheExportOfTheCalls(t *testing.T) {
 	dir, got := unzip(t), new(bytes.Buffer)
 	file := objects.NewWriter(got, "odd", []string{"shop.Odd"})
 	for _, o := range append(scanAll(t, dir, 0), scanAll(t, dir, 1)...) {
-		if o.InDoubt || o.ID == "o10" && (o.Version != 3 || o.EntryCount != 5) {
-			t.Errorf("%s: in doubt: %t, version %d, %d entries", o.ID, o.InDoubt, o.Version, o.EntryCount)
+		if o.IsContentUncertain || o.ID == "o10" && (o.Version != 3 || o.EntryCount != 5) {
+			t.Errorf("%s: in doubt: %t, version %d, %d entries", o.ID, o.IsContentUncertain, o.Version, o.EntryCount)
 		}
 		if o.Exists {
 			must(t, file.Write(o.Object))
@@ -84,7 +84,7 @@ func TestATornJournalLeavesItsObjectsInDoubt(t *testing.T) {
 		must(t, errors.Join(err, os.Truncate(dir+"/0/0.jnl", int64(bytes.LastIndex(journal, []byte("FJL"))-15))))
 		salvaged := 0
 		for _, o := range scanAll(t, dir, 0) {
-			if o.InDoubt && o.IsSalvaged {
+			if o.IsContentUncertain && o.IsExistenceUncertain {
 				salvaged++
 			}
 		}
@@ -118,7 +118,7 @@ func TestRecords(t *testing.T) {
 		continues, _ := continuesID([]byte(c.key))
 		if !o.add([]byte(c.key), fjall.Record{Value: []byte(c.value), Sequence: c.sequence}) && !continues {
 			got = "unknown"
-		} else if o.InDoubt {
+		} else if o.IsContentUncertain {
 			got = "in doubt"
 		}
 		if got != c.want {

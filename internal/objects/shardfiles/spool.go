@@ -20,10 +20,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// During a restore, the objects that no call can write wait in a folder beside their shard, with a file for each batch.
+// Some objects can't be written through the data grid's API. During a restore, they are spooled in a folder beside
+// their shard, with one file for each batch.
 const spoolSuffix, batchSuffix = ".spool", ".jsonl"
 
-// Spool implements a method of guarded.Source.
+// Spool stores a batch of objects in the shard's spool folder, until Unspool adds them to the shard. It implements a
+// method of guarded.Source.
 func (v *Volume) Spool(of guarded.Shard, batch []model.Object) error {
 	if err := v.requireOwn(of); err != nil {
 		return err

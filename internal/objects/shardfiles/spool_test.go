@@ -24,7 +24,7 @@ func liveObjects(t *testing.T, dir string, partition uint32) (all []model.Object
 	t.Helper()
 	for _, o := range scanAll(t, dir, partition) {
 		if o.Exists || o.EntryCount > 0 {
-			o.Partition, o.ExactID, o.Hidden = 0, !objects.Addressable(o.ID), !o.Exists
+			o.Partition, o.ExactID, o.Hidden = 0, !objects.IsAddressable(o.ID), !o.Exists
 			all = append(all, o.Object)
 		}
 	}
@@ -129,7 +129,7 @@ func TestAnOpenShardTakesNoSpool(t *testing.T) {
 func TestAnEntryWithoutMetadataIsAnObject(t *testing.T) {
 	t.Parallel()
 	o := newObject("o")
-	if !o.add([]byte("\x11\x01k"), fjall.Record{Value: []byte("\x01v\x00")}) || !o.Exists || !o.InDoubt {
+	if !o.add([]byte("\x11\x01k"), fjall.Record{Value: []byte("\x01v\x00")}) || !o.Exists || !o.IsContentUncertain {
 		t.Errorf("got %+v", o.Stored)
 	}
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Volume opens the shards below a folder. The snapshots of one shard share their index, and those of further shards
-// wait while the indexes take half of the budget.
+// Volume opens snapshots of the shards below a folder, within a memory budget for their indexes. The snapshots of one
+// shard share an index. Opening a further shard waits while the open indexes take more than half of the budget.
 type Volume struct {
 	dir    string
 	budget int
 
-	// mu guards shards. It is held while a shard is indexed, so that only one is at a time.
+	// mu guards shards. It is held while a shard is indexed, so that only one shard is indexed at a time.
 	mu     sync.Mutex
 	shards map[guarded.Shard]*shard
 }
@@ -57,7 +57,7 @@ func (v *Volume) requireOwn(of guarded.Shard) error {
 	return nil
 }
 
-// tryOpen returns nil if other shards have the memory.
+// tryOpen opens a snapshot of a shard. It returns nil if the indexes of other shards take too much memory.
 func (v *Volume) tryOpen(ctx context.Context, of guarded.Shard) (guarded.Snapshot, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -72,7 +72,7 @@ func (v *Volume) tryOpen(ctx context.Context, of guarded.Shard) (guarded.Snapsho
 	if own.open == 0 && taken > v.budget/2 {
 		return nil, nil
 	}
-	files, err := fjall.Open(ctx, of.Folder, fjall.Options{IndexBytes: v.budget, Salvage: of.WasFull, Earlier: own.newest})
+	files, err := fjall.Open(ctx, of.Folder, fjall.Options{MaxIndexBytes: v.budget, Salvage: of.VolumeWasFull, EarlierSnapshot: own.newest})
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), unreadable(err))
 	}
@@ -92,9 +92,12 @@ func (s snapshot) Scan(first string, visit func(guarded.Stored) error) error {
 }
 
 // Position implements guarded.Snapshot.
-func (s snapshot) Position() (next uint64, isTorn bool) { return s.files.Next(), s.files.IsTorn() }
+func (s snapshot) Position() (next uint64, isTorn bool) {
+	return s.files.NextSequence(), s.files.IsTorn()
+}
 
-// Close implements guarded.Snapshot. The index stays for the next page, until another shard is opened.
+// Close implements guarded.Snapshot. The shard's index stays cached for the next page of a listing, until another shard
+// is opened.
 func (s snapshot) Close() {
 	s.files.Close()
 	s.volume.mu.Lock()

@@ -37,7 +37,7 @@ func (t *table) twice(title string) error {
 	return refusal("row %d names the column %.80q twice; rename or delete one", t.headerRow, title)
 }
 
-// chooseColumns reads only those of the id, and those in Options.Columns.
+// chooseColumns selects the columns to read: those that form the id, and those that Options.Columns lists.
 func (t *table) chooseColumns() error {
 	for _, c := range t.columns {
 		if c.isID {
@@ -73,7 +73,8 @@ func (t *table) chooseColumns() error {
 	return nil
 }
 
-// columnsWith returns the columns with a title, or else those that have it in another case.
+// columnsWith returns the columns with exactly the given title. If there are none, it returns those that match when
+// case is ignored.
 func (t *table) columnsWith(title string) []column {
 	title = strings.TrimSpace(title)
 	found := slices.DeleteFunc(slices.Clone(t.columns), func(c column) bool { return title == "" || !strings.EqualFold(c.title, title) })

@@ -21,17 +21,20 @@ type cell struct {
 }
 
 type column struct {
-	// title is the name in the header, and name that of the entry. place counts from 0.
+	// title is the column's name in the header, and name is the name of the entry that it becomes. place is the
+	// column's index, from 0.
 	title, name string
 	place       int
 	kind        kind
-	// isDeclared means that the user has given the kind.
+	// isDeclared means that the user has given the column's type, as in price:number.
 	isDeclared, isID, isEntry bool
-	// filled counts the cells that are not empty. amounts counts those that are meant as numbers, and words those that are
-	// not. hasCodes is set by one like 007.
+	// filled counts the non-empty cells. amounts counts the cells that look like numbers, with or without a currency,
+	// and words counts those that look like text. hasCodes means that some cell would lose digits as a number, such as
+	// 007.
 	filled, amounts, words int
 	hasCodes               bool
-	// point and comma are the first cells that are numbers only with that decimal sign.
+	// point is the first cell that is a valid number only with a decimal point, and comma is the first that is one only
+	// with a decimal comma.
 	point, comma cell
 	signs        signs
 }
@@ -50,14 +53,16 @@ const digits = "0123456789"
 
 func isNumber(text string) bool { return withPoint.read(text) != "" || withComma.read(text) != "" }
 
-// notation is a way to write numbers. Its form has the sign, the whole part with or without groups, and the fraction.
+// notation is a number format, with a decimal point or a decimal comma. Its regexp captures the sign, the integer part
+// with any thousands separators, and the fraction.
 type notation struct{ form *regexp.Regexp }
 
 func newNotation(decimal, group string) *notation {
 	return &notation{regexp.MustCompile(`^([-−]?)(\d*|[1-9]\d{0,2}(?:[` + group + `'’\p{Zs}]\d{3})+)(?:[` + decimal + `](\d+))?$`)}
 }
 
-// read returns a number in its shortest JSON form, or "". So the format of a cell changes no value.
+// read returns the number in text in its shortest JSON form, so that the cell's formatting doesn't affect the stored
+// value. It returns "" if text is not a number in this notation.
 func (n *notation) read(text string) string {
 	parts := n.form.FindStringSubmatch(text)
 	if parts == nil || parts[2]+parts[3] == "" {
@@ -73,13 +78,15 @@ func (n *notation) read(text string) string {
 
 var (
 	withPoint, withComma = newNotation(".", ","), newNotation(",", ".")
-	// code would lose digits as a number. rounded has lost them already.
+	// code matches strings of digits that would lose digits as a number, such as 007. rounded matches a number that the
+	// spreadsheet has already rounded, such as 4.00638E+12.
 	code, rounded = regexp.MustCompile(`^(0\d+|\d{16,})$`), regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
-	// decorated is an amount with a currency, a sign or a format that we don't read.
+	// decorated matches a number with a currency, a percent sign or other formatting that we don't parse.
 	decorated = regexp.MustCompile(`^[-+('\p{Sc}\p{Zs}]*((kr\.?|[A-Z]{3})\p{Zs})?\d+([.,'\p{Zs}]\d{3})*([.,]\d+)?([eE][-+]\d+)?(,-|\p{Zs}?(kr\.?|zł|Kč|EUR|USD)|\p{Zs}[A-Z]{3})?[-)%\p{Sc}\p{Zs}]*$`)
-	// gap stands for a missing value, and so says nothing about its column.
+	// gap matches placeholders for a missing value, such as n/a. Such cells say nothing about the type of their column.
 	gap = regexp.MustCompile(`^(?i)([-–—?]+|n/?a|nan|null|none)$`)
-	// failed is the result of a broken formula, in English or German, or of a column that is too narrow.
+	// failed matches what a spreadsheet shows for a broken formula, in English or German, or for a column that is too
+	// narrow.
 	failed = regexp.MustCompile(`^(#(N/A|NV|[A-Z/0]+[!?]|##+)|(Err|Fehler):\d{3})$`)
 
 	booleans = map[string]string{
@@ -88,8 +95,9 @@ var (
 	}
 )
 
-// checkSpoilt finds a cell whose value the spreadsheet has lost.
-func (c *column) checkSpoilt(at cell) *fault {
+// checkCorrupted returns a fault if the spreadsheet has destroyed the cell's value, by rounding it or by replacing it
+// with an error text.
+func (c *column) checkCorrupted(at cell) *fault {
 	isText := c.isDeclared && c.kind == asText
 	switch {
 	case strings.Contains(at.text, "E+") && rounded.MatchString(at.text):
@@ -124,7 +132,8 @@ func (c *column) observe(at cell) {
 	}
 }
 
-// chooseTypes takes a column for numbers if half of its cells are meant as such, so that the others are refused.
+// chooseTypes decides the type of each column, and the file's decimal sign. A column becomes numeric if at least half
+// of its cells look like numbers, so that its other cells are refused.
 func (t *table) chooseTypes() error {
 	var point, comma cell
 	var titles []string
@@ -188,10 +197,11 @@ func (t *table) numberOf(c *column, at cell) ([]byte, *fault) {
 	}
 	second := other.read(at.text)
 	isTwofold := second != "" && second != number
-	// Semicolons go with decimal commas, so a point in another column may be that of a version such as 5.3.
+	// Files with semicolons as separators normally have decimal commas. In such a file, a point in another column does
+	// not prove a decimal point: it may be part of a version such as 5.3.
 	if isTwofold && (t.decimal == nil || t.decimal == withPoint && t.separator == ';') {
 		return nil, c.fault(at, "can mean %s or %s; save the column without a thousands separator, or with two or four decimals", number, second)
 	}
-	c.signs.twofold.note(at, isTwofold && !c.isDeclared)
+	c.signs.ambiguous.note(at, isTwofold && !c.isDeclared)
 	return []byte(number), nil
 }

@@ -11,13 +11,14 @@ import (
 // This file gathers the bad rows of a table, so that one refusal names all that must change.
 
 const (
-	// mostListedRows are listed whatever their faults are. A later row is listed only for a new cause, up to mostListedFaults.
-	mostListedRows, mostListedFaults = 10, 30
-	// sampleRows are searched for a column that could give the ids.
+	// The error lists the first maxListedRows bad rows. It lists a later row only if that row has a new kind of fault,
+	// up to maxListedFaults lines in all.
+	maxListedRows, maxListedFaults = 10, 30
+	// sampleRows is how many rows are searched for a column that could provide the ids.
 	sampleRows = 10_000
 )
 
-// fault is one reason to refuse a row. Faults with the same cause have the same cure.
+// fault is one reason to refuse a row. Faults with the same cause have the same fix.
 type fault struct {
 	row         int
 	cause, text string
@@ -31,15 +32,16 @@ func (c *column) fault(at cell, format string, args ...any) *fault {
 	return &fault{at.row, c.title + format, fmt.Sprintf("row %d, column %.80q: %.80q ", at.row, c.title, at.text) + fmt.Sprintf(format, args...)}
 }
 
-// faults takes those of a table in the order of their rows.
+// faults collects the faults of a table. They must be added in the order of their rows.
 type faults struct {
 	lines  []string
 	causes map[string]bool
-	// rows counts the bad rows, and listed those in lines. last and lastListed are the latest of each.
+	// rows counts all bad rows, and listed counts those that appear in lines. last and lastListed are the numbers of
+	// the latest bad row and the latest listed row.
 	rows, listed, last, lastListed int
 }
 
-// add ignores nil.
+// add records a fault. It does nothing if f is nil.
 func (all *faults) add(f *fault) {
 	if f == nil {
 		return
@@ -48,8 +50,8 @@ func (all *faults) add(f *fault) {
 	if isFirstOfRow {
 		all.rows, all.last = all.rows+1, f.row
 	}
-	isEarly := isFirstOfRow && all.rows <= mostListedRows
-	if !isEarly && (all.causes[f.cause] || len(all.lines) >= mostListedFaults) {
+	isEarly := isFirstOfRow && all.rows <= maxListedRows
+	if !isEarly && (all.causes[f.cause] || len(all.lines) >= maxListedFaults) {
 		return
 	}
 	if all.causes == nil {
@@ -61,7 +63,7 @@ func (all *faults) add(f *fault) {
 	}
 }
 
-// refuseFaults returns nil if the table has no fault.
+// refuseFaults returns one error that lists the table's faults, or nil if there are none.
 func (t *table) refuseFaults() error {
 	lines := t.faults.lines
 	if more := t.faults.rows - t.faults.listed; more > 0 {
@@ -123,5 +125,5 @@ func (t *table) adviceOnIDs() string {
 	if len(names) == 0 {
 		return "no column gives each row an id of its own; give each product a SKU in the shop's system, export it again, and delete the rows without one"
 	}
-	return fmt.Sprintf("these columns could give the ids with --id: %.40q", names[:min(len(names), mostListedRows)])
+	return fmt.Sprintf("these columns could give the ids with --id: %.40q", names[:min(len(names), maxListedRows)])
 }

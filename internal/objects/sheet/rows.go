@@ -16,10 +16,10 @@ import (
 
 // This file decodes the text, and finds the separator, the header and the rows.
 
-// mostTitleRows may stand above the header. mostColumns is the limit of Excel.
-const mostTitleRows, mostColumns = 50, 16384
+// maxHeaderRow is the last row in which the header is searched. maxColumns is Excel's limit on the number of columns.
+const maxHeaderRow, maxColumns = 50, 16384
 
-// grid is a text with the way to cut it into cells.
+// grid is CSV text, with the settings that split it into cells.
 type grid struct {
 	text      []byte
 	separator rune
@@ -79,7 +79,8 @@ func quoteError(row int, cause error) error {
 	return &model.Error{Code: model.CodeInvalid, Message: fmt.Sprintf("row %d has a wrong quote, or the file is cut off; save it again as CSV", row), Err: cause}
 }
 
-// read is each for a visit that may be repeated from the first row. It allows bare quotes once it has met one.
+// read is like each, but if it meets a bare quote, it allows bare quotes and starts again. So visit must tolerate
+// seeing rows twice.
 func (g *grid) read(visit func(row int, cells []string) error) error {
 	err := g.each(visit)
 	if errors.Is(err, csv.ErrBareQuote) {
@@ -89,7 +90,8 @@ func (g *grid) read(visit func(row int, cells []string) error) error {
 	return err
 }
 
-// findHeader takes the first row that names the columns of the id, with the separator that gives it the most cells.
+// findHeader finds the header, which is the first row that names the columns of the id. It chooses the separator that
+// splits that row into the most cells.
 func (t *table) findHeader() error {
 	separators := []rune(",;\t")
 	if t.separator != 0 {
@@ -99,7 +101,7 @@ func (t *table) findHeader() error {
 	for _, separator := range separators {
 		g := grid{text: t.text, separator: separator}
 		_ = g.read(func(row int, cells []string) error { // a wrong separator gives errors
-			if row > mostTitleRows || len(cells) > mostColumns {
+			if row > maxHeaderRow || len(cells) > maxColumns {
 				return io.EOF
 			}
 			if named := slices.DeleteFunc(slices.Clone(cells), func(text string) bool { return text == "" }); len(named) > len(widest) && (len(widest) < 2 || row == 1) {
@@ -125,7 +127,7 @@ func (t *table) findHeader() error {
 	return cmp.Or(t.readColumns(header), t.read(func(int, []string) error { return nil }))
 }
 
-// placesIn returns the places of the id's columns in a header, with -1 for a missing one.
+// placesIn returns the indexes of the id's columns in a header, with -1 for a missing column.
 func (t *table) placesIn(header []string) (places []int) {
 	for _, name := range t.idNames {
 		places = append(places, slices.IndexFunc(header, func(title string) bool { return strings.EqualFold(columnOf(title).name, name) }))
@@ -133,7 +135,8 @@ func (t *table) placesIn(header []string) (places []int) {
 	return places
 }
 
-// eachRow visits the rows below the header, with one cell for each column. The others go to misshapen.
+// eachRow visits the rows below the header, with one cell for each column. For a row that does not fit the header, it
+// calls misshapen instead.
 func (t *table) eachRow(misshapen func(*fault), visit func(row int, cells []string) error) error {
 	return t.each(func(row int, cells []string) error {
 		if row <= t.headerRow {
@@ -147,7 +150,8 @@ func (t *table) eachRow(misshapen func(*fault), visit func(row int, cells []stri
 	})
 }
 
-// checkShape counts the cells also if only some columns are read, because a missing quote shifts all later ones.
+// checkShape returns a fault if a row does not fit the header, or repeats it. It counts the cells even if only some
+// columns are read, because a missing quote shifts all later cells.
 func (t *table) checkShape(row int, cells []string) *fault {
 	switch {
 	case len(cells) < len(t.columns):

@@ -1,8 +1,8 @@
-// Package sheet turns a table that a spreadsheet has saved as CSV into the lines of objects. It does no I/O.
+// Package sheet converts a table that a spreadsheet has saved as CSV into objects, as JSON Lines. It does no I/O.
 //
-// What it promises: it guesses no number. It refuses a cell that is ambiguous or spoilt, and names its row. A table
-// gives the same objects in every release. The line of each object has the number of its row, so the messages of later
-// checks fit the table too.
+// Guarantees: it never guesses a number. It refuses a cell that is ambiguous or corrupted, and names its row. A table
+// gives the same objects in every release. Each object's line number equals its row number, so the messages of later
+// checks point to the right row of the table.
 package sheet
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// MaxBytes limits a table, and also its lines.
+// MaxBytes limits the size of the CSV file, and also the size of the JSON Lines made from it.
 const MaxBytes = model.MaxPublicationBytes
 
 var errTooLarge = refusal("the table or its objects have more than %d MiB; split the file", MaxBytes>>20)
@@ -27,15 +27,17 @@ func refusal(format string, args ...any) error {
 	return model.Errorf(model.CodeInvalid, format, args...)
 }
 
-// Options of Convert.
+// Options says how Convert reads a table.
 type Options struct {
-	// ID is a pattern such as p-{SKU}, with the names of columns in any case. Empty means {id}.
+	// ID is the template for the objects' ids, such as p-{SKU}. Braces hold the name of a column, whose case is
+	// ignored. Empty means {id}.
 	ID string
-	// Columns chooses the entries, each as price, ean:text or price=Regular price. Without it, each column is an entry.
+	// Columns selects the columns that become entries. Each element is a title (price), a title with a type (ean:text),
+	// or an entry name and a title (price=Regular price). If Columns is empty, every column becomes an entry.
 	Columns []string
 	// RefuseEmpty refuses an empty cell, which otherwise becomes null.
 	RefuseEmpty bool
-	// Encoding is that of a file without a byte order mark. Nil means UTF-8.
+	// Encoding is the text encoding of a file that has no byte order mark. Nil means UTF-8.
 	Encoding encoding.Encoding
 }
 
@@ -43,18 +45,18 @@ var placeholder = regexp.MustCompile(`\{[^{}]+\}`)
 
 var total = regexp.MustCompile(`^(?i)((sub|grand )?totals?|sum|summe|gesamt):?$`)
 
-// isTotal reports whether a cell is the label of a sum, which must not become a product.
+// isTotal reports whether a cell is a label such as Total. Such a row holds sums, and must not become an object.
 func isTotal(text string) bool { return !strings.ContainsAny(text, digits) && total.MatchString(text) }
 
-// Converted is a table as objects.
+// Converted is the result of Convert.
 type Converted struct {
-	// Lines are JSON Lines. Notes tell the user how the table was read.
-	Lines  []byte
-	Notes  []string
-	Doubts []Doubt
+	// Lines holds the objects as JSON Lines. Notes tell the user how the table was read.
+	Lines    []byte
+	Notes    []string
+	Warnings []Warning
 }
 
-// Convert reads a table. Errors have the code invalid.
+// Convert converts a CSV file into objects. Its errors have model.CodeInvalid.
 func Convert(file []byte, options Options) (Converted, error) {
 	pattern := cmp.Or(options.ID, "{id}")
 	t := &table{Options: options, between: placeholder.Split(pattern, -1), seed: maphash.MakeSeed(), firstRows: map[string]int{}}
@@ -75,7 +77,7 @@ func Convert(file []byte, options Options) (Converted, error) {
 	if t.rows == 0 {
 		return Converted{}, refusal("the table has no rows below its header")
 	}
-	t.doubtColumns()
+	t.warnAboutColumns()
 	return t.Converted, nil
 }
 
@@ -84,18 +86,21 @@ type table struct {
 	Options
 	Converted
 	grid
-	// The id joins the texts in between with the cells of the columns idNames, which are at idPlaces.
+	// These fields hold the parsed id template. between has its literal parts, idNames has the column names between
+	// them, and idPlaces has the indexes of those columns.
 	between, idNames []string
 	idPlaces         []int
 	headerRow        int
-	// columns are those of the header, and used those that are read.
+	// columns holds all columns of the header, and used holds the columns that are read.
 	columns, used []column
-	// decimal is the file's decimal sign, if some cell shows it.
+	// decimal is the file's number format, or nil if no cell reveals the decimal sign.
 	decimal *notation
 
-	// rows counts those below the header, and bareRows those that have only an id.
+	// rows counts the rows below the header, and bareRows counts those that have only an id. lastRow is the number of
+	// the last row.
 	rows, bareRows, lastRow int
-	// repeated has the hashes that several ids have, which takes less memory than all ids. firstRows has those ids.
+	// These fields find duplicate ids without keeping all ids in memory. repeated holds the id hashes that occur in
+	// several rows. firstRows maps each id with such a hash to its first row.
 	seed      maphash.Seed
 	repeated  map[uint64]bool
 	firstRows map[string]int
@@ -106,7 +111,8 @@ type table struct {
 	hasLowered      bool
 }
 
-// survey learns what the whole table says about each row.
+// survey is the first pass over the rows. It gathers the statistics of each column, and finds the id hashes that occur
+// more than once.
 func (t *table) survey() error {
 	var hashes []uint64
 	err := t.eachRow(func(*fault) {}, func(row int, cells []string) error {
@@ -160,7 +166,7 @@ func (t *table) writeLines() error {
 	return err
 }
 
-// idOf returns "" after a fault.
+// idOf returns the object id of a row. If the id is invalid or a duplicate, it records a fault and returns "".
 func (t *table) idOf(row int, cells []string) string {
 	refuse := func(count *int, f *fault) string {
 		*count++
@@ -199,7 +205,7 @@ func (t *table) entriesOf(row int, id string, cells []string) map[string]model.O
 	for i := range t.used {
 		c := &t.used[i]
 		at := cell{row, cells[c.place]}
-		if f := c.checkSpoilt(at); f != nil || !c.isEntry {
+		if f := c.checkCorrupted(at); f != nil || !c.isEntry {
 			t.faults.add(f)
 			continue
 		}
@@ -212,9 +218,9 @@ func (t *table) entriesOf(row int, id string, cells []string) map[string]model.O
 	}
 	switch {
 	case isSum:
-		t.doubtRow(row, id, "has the sum of the rows above it")
+		t.warnAboutRow(row, id, "has the sum of the rows above it")
 	case 3*t.bareRows <= t.rows && t.hasOnlyID(cells): // in a list of offers, most rows may be like that
-		t.doubtRow(row, id, "has only an id, as the heading of a section has")
+		t.warnAboutRow(row, id, "has only an id, as the heading of a section has")
 	}
 	return entries
 }

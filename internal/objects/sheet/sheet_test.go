@@ -132,7 +132,7 @@ func TestDoubts(t *testing.T) {
 	for table, want := range wants {
 		converted, err := Convert([]byte(table), Options{})
 		got := ""
-		for _, d := range converted.Doubts {
+		for _, d := range converted.Warnings {
 			got += d.Entry + d.ID + ": " + d.Text
 		}
 		if err != nil || !strings.Contains(got, want) || want == "" && got != "" {

@@ -71,7 +71,7 @@ func record(t *testing.T, n int) (dir string, head Head) {
 	for run := range 3 {
 		l := open(t, dir, func(c *Config) { c.FileBytes = 4 << 10 })
 		for i := range n / 3 {
-			if !l.Note(Record{Event: Change, Route: "putPackage", Name: fmt.Sprintf("p%d-%d", run, i), Status: 200}) {
+			if !l.Append(Record{Event: Change, Route: "putPackage", Name: fmt.Sprintf("p%d-%d", run, i), Status: 200}) {
 				t.Fatal("a record was lost")
 			}
 			if i%10 == 0 { // each of them a batch, so that files are full
@@ -169,17 +169,17 @@ func TestCheckFindsTheFirst(t *testing.T) {
 				}
 			}
 			found := check(t, forged).Finding
-			if found == nil || found.What != test.what || found.Line != test.line || filepath.Base(found.File) != test.file {
+			if found == nil || found.Kind != test.what || found.Line != test.line || filepath.Base(found.File) != test.file {
 				t.Errorf("got %+v, want line %d of %s %s", found, test.line, test.file, test.what)
 			}
 		})
 	}
 	t.Run("what only a copy of the hashes shows", func(t *testing.T) {
 		t.Parallel()
-		if found := check(t, dir, Head{Sequence: head.Sequence + 1, Hash: "x"}).Finding; found == nil || found.What != Missing {
+		if found := check(t, dir, Head{Sequence: head.Sequence + 1, Hash: "x"}).Finding; found == nil || found.Kind != Missing {
 			t.Errorf("the end is gone: got %+v", found)
 		}
-		if found := check(t, dir, Head{Sequence: 7, Hash: "x"}, head).Finding; found == nil || found.What != Altered || found.Line != 7 {
+		if found := check(t, dir, Head{Sequence: 7, Hash: "x"}, head).Finding; found == nil || found.Kind != Altered || found.Line != 7 {
 			t.Errorf("written anew: got %+v", found)
 		}
 	})
@@ -245,14 +245,14 @@ func TestFullDiskContinues(t *testing.T) {
 	var d disk
 	dir := t.TempDir()
 	d.full.Store(true) // already when it starts
-	l := open(t, dir, func(c *Config) { c.Fault = d.fault })
+	l := open(t, dir, func(c *Config) { c.InjectFault = d.fault })
 	waitFor(t, "the node to notice", l.failing.Load)
 	lost := 0
 	for range 3 * queueRecords {
-		if l.Refuses() {
+		if l.RefusesChanges() {
 			t.Fatal("changes are refused")
 		}
-		if !l.Note(Record{Event: Change}) {
+		if !l.Append(Record{Event: Change}) {
 			lost++
 		}
 	}
@@ -281,15 +281,15 @@ func TestFullDiskRefuses(t *testing.T) {
 		}
 		return nil
 	}
-	l := open(t, dir, func(c *Config) { c.Fault, c.OnFull = room, config.AuditRefuse })
-	if l.Refuses() || !l.Intends() {
+	l := open(t, dir, func(c *Config) { c.InjectFault, c.OnFull = room, config.AuditRefuse })
+	if l.RefusesChanges() || !l.RequiresIntent() {
 		t.Fatal("changes are refused on a disk with room")
 	}
 	full.Store(true)
-	if !l.Note(Record{Event: Intent, Name: "the last"}) {
+	if !l.Append(Record{Event: Intent, Name: "the last"}) {
 		t.Fatal("it was not taken")
 	}
-	waitFor(t, "changes to be refused", l.Refuses)
+	waitFor(t, "changes to be refused", l.RefusesChanges)
 	waitFor(t, "what was noted to be written", func() bool {
 		_, text := lines(t, dir)
 		for _, lines := range text {
@@ -300,7 +300,7 @@ func TestFullDiskRefuses(t *testing.T) {
 		return false
 	})
 	full.Store(false)
-	waitFor(t, "changes to be taken again", func() bool { return !l.Refuses() })
+	waitFor(t, "changes to be taken again", func() bool { return !l.RefusesChanges() })
 	closed(t, l)
 	if report := check(t, dir); report.Finding != nil || report.Lost != 0 {
 		t.Errorf("got %+v", report)
@@ -336,7 +336,7 @@ func TestCVE202015106AndCVE202015112MalformedRecords(t *testing.T) {
 	t.Parallel()
 	written := t.TempDir()
 	l := open(t, written, nil)
-	l.Note(Record{Event: Change, Route: "putPackage", Name: "shop"})
+	l.Append(Record{Event: Change, Route: "putPackage", Name: "shop"})
 	closed(t, l)
 	names, err := files(written)
 	if err != nil {
@@ -363,7 +363,7 @@ func TestCVE202015106AndCVE202015112MalformedRecords(t *testing.T) {
 		}
 		check(t, dir)
 		again := open(t, dir, nil)
-		again.Note(Record{Event: Change})
+		again.Append(Record{Event: Change})
 		closed(t, again)
 		if report := check(t, dir); report.Finding == nil && report.Lines < 3 {
 			t.Errorf("content %d: %+v, want what was noted, or a finding", i, report)
@@ -386,7 +386,7 @@ func TestFileVanishes(t *testing.T) {
 		if err := strike(filepath.Join(dir, fileName(1))); err != nil {
 			t.Fatal(err)
 		}
-		l.Note(Record{Event: Change, Name: "later"})
+		l.Append(Record{Event: Change, Name: "later"})
 		waitFor(t, "the next record", func() bool { return l.written.Get() == 2 })
 		if text, err := os.ReadFile(filepath.Join(dir, fileName(2))); !bytes.Contains(text, []byte(`"later"`)) {
 			t.Errorf("%s: got %q, %v, want the later record", name, text, err)

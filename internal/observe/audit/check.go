@@ -14,8 +14,8 @@ import (
 type Finding struct {
 	File string `json:"file"`
 	Line int    `json:"line"`
-	// What is altered, missing, moved or lost.
-	What Damage `json:"what"`
+	// Kind says whether the line is altered, missing or moved.
+	Kind Damage `json:"what"`
 	// Text describes the problem.
 	Text string `json:"text"`
 }
@@ -60,9 +60,9 @@ func NodeOf(dir string) (node string, err error) {
 	return node, err
 }
 
-// Check reads a node's whole audit log, whether or not the node is running, and reports the first
-// line that was altered or moved. known holds heads of the log that were stored elsewhere. With
-// them, Check also detects a log that was rewritten from some line on, or truncated.
+// Check reads a node's whole audit log, whether or not the node is running, and reports the first line that was altered
+// or moved. known holds sequence numbers and hashes of lines that were stored outside the log. With them, Check also
+// detects a log that was rewritten from some line on, or truncated.
 func Check(dir string, known []Head) (Report, error) {
 	c := checker{report: Report{Dir: dir}, known: make(map[uint64][]string, len(known))}
 	var newest Head
@@ -105,7 +105,7 @@ type checker struct {
 
 // find records what is wrong with the current line.
 func (c *checker) find(what Damage, format string, args ...any) {
-	c.report.Finding = &Finding{File: c.path, Line: c.line, What: what, Text: fmt.Sprintf(format, args...)}
+	c.report.Finding = &Finding{File: c.path, Line: c.line, Kind: what, Text: fmt.Sprintf(format, args...)}
 }
 
 // file checks a file, until the first finding.
@@ -143,13 +143,14 @@ func (c *checker) file(path string, last bool) error {
 	})
 }
 
-// explain checks whether a missing line appears elsewhere.
+// explain changes a finding from Missing to Moved if the lines are only out of order. It searches the named files for
+// the expected line.
 func (c *checker) explain(names []string) error {
 	if c.wanted == 0 {
 		return nil
 	}
 	if c.found < c.wanted {
-		c.report.Finding.What = Moved
+		c.report.Finding.Kind = Moved
 		return nil
 	}
 	for _, name := range names {
@@ -159,11 +160,11 @@ func (c *checker) explain(names []string) error {
 			if _, head, _ := parseLine(text); head.Sequence != c.wanted {
 				return true
 			}
-			c.report.Finding.What = Moved
+			c.report.Finding.Kind = Moved
 			c.report.Finding.Text += fmt.Sprintf(", which is in line %d of %s", line, path)
 			return false
 		})
-		if err != nil || c.report.Finding.What == Moved {
+		if err != nil || c.report.Finding.Kind == Moved {
 			return err
 		}
 	}

@@ -88,7 +88,7 @@ func dropBegun(dir string) error {
 	return os.Truncate(path, 0)
 }
 
-// lastLine returns the head of a file, and the end offset of its last complete line.
+// lastLine returns the sequence number and hash of a file's last record, and the end offset of its last complete line.
 func lastLine(path string) (head Head, end int64, err error) {
 	file, err := os.Open(path) //nolint:gosec // in the folder that was configured
 	if err != nil {
@@ -107,7 +107,7 @@ func lastLine(path string) (head Head, end int64, err error) {
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
 	lines := bytes.Split(bytes.TrimSuffix(whole, []byte("\n")), []byte("\n"))
 	for _, line := range slices.Backward(lines) {
-		// An altered line keeps its place, and the check reports it.
+		// Continue the log after this line even if its hash is wrong. Check will report the altered line.
 		if _, found, _ := parseLine(line); found.Sequence > 0 {
 			return found, from + int64(len(whole)), nil
 		}

@@ -19,8 +19,8 @@ const (
 	queueRecords = 4096
 	// syncInterval is how often the file is synced, and how often a failed write is retried.
 	syncInterval = time.Second
-	// lockPatience is how long to wait for the previous process to exit.
-	lockPatience = 5 * time.Second
+	// lockTimeout is how long Open waits for the previous process to release the folder's lock.
+	lockTimeout  = 5 * time.Second
 	lockInterval = 50 * time.Millisecond
 )
 
@@ -29,9 +29,9 @@ type Config struct {
 	config.Audit
 	// Node is the node's name in the records.
 	Node string
-	// Fault is called before each write. If it returns an error, the write fails with that error.
+	// InjectFault is called before each write. If it returns an error, the write fails with that error.
 	// It is nil except in tests.
-	Fault func(path string) error
+	InjectFault func(path string) error
 }
 
 // Log is a node's audit log. It is safe for concurrent use.
@@ -64,7 +64,7 @@ func Open(cfg Config, logger *slog.Logger, set *metrics.Set) (*Log, error) {
 		return nil, fmt.Errorf("create the audit folder: %w", err)
 	}
 	held, err := lock(cfg.Dir)
-	for begun := time.Now(); errors.Is(err, ErrInUse) && time.Since(begun) < lockPatience; held, err = lock(cfg.Dir) {
+	for begun := time.Now(); errors.Is(err, ErrInUse) && time.Since(begun) < lockTimeout; held, err = lock(cfg.Dir) {
 		<-time.After(lockInterval)
 	}
 	if err != nil {
@@ -86,25 +86,25 @@ func Open(cfg Config, logger *slog.Logger, set *metrics.Set) (*Log, error) {
 	}
 	l.short = !l.w.reserve()
 	l.failing.Store(l.short)
-	l.Note(Record{Event: Opened})
+	l.Append(Record{Event: Opened})
 	go l.run()
 	return l, nil
 }
 
-// Refuses reports whether changes must be refused because they could not be recorded.
-func (l *Log) Refuses() bool {
+// RefusesChanges reports whether changes must be refused because they could not be recorded.
+func (l *Log) RefusesChanges() bool {
 	return l.cfg.OnFull == config.AuditRefuse && (l.failing.Load() || len(l.queue) > queueRecords/2)
 }
 
-// Intends reports whether a change must be recorded before it is made.
-func (l *Log) Intends() bool { return l.cfg.OnFull == config.AuditRefuse }
+// RequiresIntent reports whether a change must be recorded before it is made.
+func (l *Log) RequiresIntent() bool { return l.cfg.OnFull == config.AuditRefuse }
 
-// Reads reports whether reads are recorded too.
-func (l *Log) Reads() bool { return l.cfg.Reads }
+// RecordsReads reports whether reads are recorded too.
+func (l *Log) RecordsReads() bool { return l.cfg.Reads }
 
-// Note records something that is happening now. It never blocks. If it returns false, the record
-// was lost and counted.
-func (l *Log) Note(r Record) bool {
+// Append stamps a record with the current time and queues it for writing. It never blocks. If it returns false, the
+// queue was full, and the record was counted as lost.
+func (l *Log) Append(r Record) bool {
 	r.Time, r.Node = time.Now().UTC(), l.cfg.Node
 	select {
 	case l.queue <- r:
@@ -130,20 +130,20 @@ func (l *Log) Head() Head {
 	return Head{}
 }
 
-// Finished delivers the last line of each completed file. A slow receiver misses some.
-func (l *Log) Finished() <-chan Head { return l.finished }
+// FinishedFiles delivers the last line of each completed file. A slow receiver misses some.
+func (l *Log) FinishedFiles() <-chan Head { return l.finished }
 
 // Close writes the pending records, as far as the disk accepts them, and stops the writer.
 func (l *Log) Close() error {
 	l.once.Do(func() {
-		l.Note(Record{Event: Closed})
+		l.Append(Record{Event: Closed})
 		close(l.stop)
 	})
 	<-l.done
 	return l.closeErr
 }
 
-// run is the only writer.
+// run writes the queued records until Close. It is the only goroutine that writes the files.
 func (l *Log) run() {
 	defer close(l.done)
 	tick := time.NewTicker(syncInterval)

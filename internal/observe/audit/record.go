@@ -12,13 +12,13 @@ import (
 // Event is the kind of a record.
 type Event string
 
-// The events.
+// The kinds of records.
 const (
-	// Change is a request that changes something, or tried to. If unrecorded changes are forbidden,
-	// an Intent is written before it. An export of objects counts as a change, and always has an Intent.
+	// Change is a request that changed something, or tried to. Intent is written before such a request runs, if the
+	// configuration forbids unrecorded changes. An export of objects counts as a change, and always has an Intent.
 	Change Event = "change"
 	Intent Event = "intent"
-	// Denied is a request that was refused because of its caller.
+	// Denied is a request that was refused because of who the caller is.
 	Denied Event = "denied"
 	// Login is a sign-in or a sign-out.
 	Login Event = "login"
@@ -27,14 +27,14 @@ const (
 	// Socket is a request through the node's own socket, and Read is any other read request.
 	Socket Event = "socket"
 	Read   Event = "read"
-	// Opened and Closed refer to the audit log itself, which covers the time between them.
+	// Opened and Closed record that the node opened and closed the audit log. The log covers the time between them.
 	Opened Event = "opened"
 	Closed Event = "closed"
 	// Gap reports how many records were lost since the previous one.
 	Gap Event = "gap"
 )
 
-// Record is one line. Unknown values are omitted.
+// Record is one line of the audit log. Fields whose value is unknown are omitted.
 type Record struct {
 	// Sequence numbers a node's lines, starting at 1.
 	Sequence uint64    `json:"sequence"`
@@ -50,15 +50,16 @@ type Record struct {
 	Principal  string `json:"principal,omitempty"`
 	Credential string `json:"credential,omitempty"`
 	Address    string `json:"address,omitempty"`
-	// Cluster is the one cluster that the request has acted on. An Intent or a Denied has the one that the request names.
+	// Cluster is the cluster that the request acted on, if there was exactly one. In an Intent or a Denied record, it
+	// is the cluster that the request names.
 	Cluster string `json:"cluster,omitempty"`
 	// DryRun means that the request only asked what would happen.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Route is the operation's name in the API description, and Name is the object's name.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"`
-	// Documents has KIND/NAME of each one that the request has stored, if there are several. A request with more
-	// than MaxDocuments has several records.
+	// Documents lists the documents that the request stored, as KIND/NAME, if there are several. A request with more
+	// than MaxDocuments gets several records.
 	Documents []string `json:"documents,omitempty"`
 	// Status is the response status, and Index is the change's index in the control plane's log.
 	Status int    `json:"status,omitempty"`
@@ -77,7 +78,7 @@ type Head struct {
 	Hash     string `json:"hash"`
 }
 
-// hashMember begins the last member of each line, which is the hash of everything before it.
+// hashMember is the start of the last JSON member of each line. That member holds the hash of everything before it.
 const hashMember = `,"hash":"`
 
 // maxLineBytes exceeds the size of any record, because names and ids have limited lengths.

@@ -56,7 +56,7 @@ func (w *writer) open(cfg Config) error {
 		return err
 	}
 	w.size = size
-	// A truncated line was never complete, and nothing may follow it.
+	// Cut off a partial last line, so that no record is appended to it.
 	return w.rewind()
 }
 
@@ -95,7 +95,8 @@ func (w *writer) flush() error {
 	}
 	err := w.write()
 	if err != nil && w.reserved {
-		// The queued records describe actions that have already happened.
+		// The disk is probably full. Free the reserved space and retry, because these records describe actions that
+		// have already happened.
 		if w.reserved = os.Remove(w.path(reserveName)) != nil; !w.reserved {
 			err = w.write()
 		}
@@ -126,10 +127,10 @@ func (w *writer) write() error {
 }
 
 func (w *writer) fault(path string) error {
-	if w.cfg.Fault == nil {
+	if w.cfg.InjectFault == nil {
 		return nil
 	}
-	return w.cfg.Fault(path)
+	return w.cfg.InjectFault(path)
 }
 
 func (w *writer) path(name string) string { return filepath.Join(w.cfg.Dir, name) }
@@ -144,7 +145,8 @@ func (w *writer) rotate() error {
 	if err != nil {
 		return err
 	}
-	// The file is empty, unless someone else put it there. Then keep its content for the check.
+	// The file is normally empty. If someone else created it, append to its content, so that Check can report that
+	// content.
 	size, err := file.Seek(0, io.SeekEnd)
 	if err := errors.Join(err, w.sync(), dirsync.Sync(w.cfg.Dir)); err != nil {
 		return errors.Join(err, file.Close())

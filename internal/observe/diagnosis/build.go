@@ -3,7 +3,7 @@ package diagnosis
 // Build identifies the running program.
 type Build struct {
 	Version string `json:"version"`
-	// Revision of the source, with + if it had uncommitted changes.
+	// Revision is the commit of the source code, with + if there were uncommitted changes.
 	Revision string `json:"revision"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`

@@ -18,7 +18,7 @@ import (
 func TestLines(t *testing.T) {
 	t.Parallel()
 	var out, kept strings.Builder
-	lines := KeepLines(&out)
+	lines := NewLogBuffer(&out)
 	long := strings.Repeat("x", 2*keptLineBytes) + "\n"
 	for i := range KeptLines + 5 {
 		if _, err := fmt.Fprintf(lines, "line %d\n", i); err != nil {
@@ -45,9 +45,9 @@ func TestProfile(t *testing.T) {
 	done := make(chan error)
 	begun := make(chan struct{})
 	go func() {
-		err := Profile(ctx, notifying(begun), "block", MostProfiled)
+		err := Profile(ctx, notifying(begun), "block", MaxProfileDuration)
 		for model.CodeOf(err) == model.CodeConflict { // with those below
-			err = Profile(ctx, notifying(begun), "block", MostProfiled)
+			err = Profile(ctx, notifying(begun), "block", MaxProfileDuration)
 		}
 		done <- err
 	}()
@@ -67,7 +67,7 @@ func TestProfile(t *testing.T) {
 			t.Errorf("%s: %d bytes, %v", name, out.Len(), err)
 		}
 	}
-	for name, span := range map[string]time.Duration{"cpu": MostProfiled + 1, "heap": -1, "cmdline": 0} {
+	for name, span := range map[string]time.Duration{"cpu": MaxProfileDuration + 1, "heap": -1, "cmdline": 0} {
 		if err := Profile(t.Context(), io.Discard, name, span); model.CodeOf(err) != model.CodeInvalid {
 			t.Errorf("%s for %v: %v", name, span, err)
 		}

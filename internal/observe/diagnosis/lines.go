@@ -14,8 +14,8 @@ const (
 	keptLineBytes = 4 << 10
 )
 
-// Lines forwards log lines and keeps the most recent ones. Create it with KeepLines.
-type Lines struct {
+// LogBuffer forwards log lines and keeps the most recent ones. Create it with NewLogBuffer.
+type LogBuffer struct {
 	out io.Writer
 
 	mu sync.Mutex // guards the fields below
@@ -24,11 +24,11 @@ type Lines struct {
 	next int
 }
 
-// KeepLines wraps the writer of a log in a Lines.
-func KeepLines(out io.Writer) *Lines { return &Lines{out: out} }
+// NewLogBuffer returns a LogBuffer that forwards the lines to out.
+func NewLogBuffer(out io.Writer) *LogBuffer { return &LogBuffer{out: out} }
 
 // Write implements io.Writer. Each call is a line.
-func (l *Lines) Write(line []byte) (int, error) {
+func (l *LogBuffer) Write(line []byte) (int, error) {
 	kept := bytes.Clone(line[:min(len(line), keptLineBytes)])
 	if len(kept) < len(line) {
 		kept = append(kept, "…\n"...)
@@ -45,7 +45,7 @@ func (l *Lines) Write(line []byte) (int, error) {
 }
 
 // Copy writes the kept lines, the oldest first.
-func (l *Lines) Copy(_ context.Context, w io.Writer) error {
+func (l *LogBuffer) Copy(_ context.Context, w io.Writer) error {
 	l.mu.Lock()
 	lines := append(append([][]byte{}, l.kept[l.next:]...), l.kept[:l.next]...)
 	l.mu.Unlock()

@@ -14,21 +14,21 @@ import (
 	"strings"
 )
 
-// told lists the Linux files that describe the state of a process and its machine. None of them
+// procFiles lists the Linux files that describe the state of a process and its machine. None of them
 // contains the environment or the command line.
-var told = []string{
+var procFiles = []string{
 	"/proc/version", "/proc/uptime", "/proc/loadavg", "/proc/meminfo",
 	"/proc/pressure/cpu", "/proc/pressure/memory", "/proc/pressure/io",
 	"/proc/self/status", "/proc/self/limits", "/proc/self/io",
 }
 
-// grouped lists the files of a version 2 control group, and of the version 1 groups.
+// These are the files to report for a version 2 control group, and for each controller of version 1.
 var (
-	grouped = []string{
+	cgroupV2Files = []string{
 		"cpu.max", "cpu.stat", "cpu.pressure", "memory.max", "memory.high", "memory.current", "memory.peak", "memory.swap.current",
 		"memory.events", "memory.stat", "memory.pressure", "io.max", "io.stat", "io.pressure", "pids.max", "pids.current",
 	}
-	groupedV1 = map[string][]string{
+	cgroupV1Files = map[string][]string{
 		"memory": {"memory.limit_in_bytes", "memory.usage_in_bytes", "memory.max_usage_in_bytes", "memory.failcnt"},
 		"cpu":    {"cpu.cfs_quota_us", "cpu.cfs_period_us", "cpu.stat"},
 		"pids":   {"pids.max", "pids.current"},
@@ -37,12 +37,12 @@ var (
 
 const groupRoot = "/sys/fs/cgroup"
 
-// Machine writes the state of the process, its control group and its machine. Anything that the
+// WriteMachineInfo writes the state of the process, its control group and its machine. Anything that the
 // system does not provide is omitted.
-func Machine(_ context.Context, w io.Writer) error {
+func WriteMachineInfo(_ context.Context, w io.Writer) error {
 	_, _ = fmt.Fprintf(w, "system %s/%s\nprocessors %d, used %d\ngoroutines %d\nmemory limit of the runtime %d\n",
 		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.GOMAXPROCS(0), runtime.NumGoroutine(), debug.SetMemoryLimit(-1))
-	for _, name := range append(told, groupFiles()...) {
+	for _, name := range append(procFiles, groupFiles()...) {
 		content, err := os.ReadFile(filepath.Clean(name))
 		if err != nil {
 			continue
@@ -71,20 +71,20 @@ func groupFiles() []string {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, place, _ := strings.Cut(rest, ":")
 		if controllers == "" {
-			add(path.Join(groupRoot, place), grouped)
+			add(path.Join(groupRoot, place), cgroupV2Files)
 			if place != "/" {
-				add(groupRoot, grouped)
+				add(groupRoot, cgroupV2Files)
 			}
 		}
 		for controller := range strings.SplitSeq(controllers, ",") {
-			add(path.Join(groupRoot, controller, place), groupedV1[controller])
+			add(path.Join(groupRoot, controller, place), cgroupV1Files[controller])
 		}
 	}
 	return files
 }
 
-// Files lists the files in a directory, with sizes and times, but without their content.
-func Files(dir string) func(context.Context, io.Writer) error {
+// FileListing returns a function that lists the files in a directory, with sizes and times, but without their content.
+func FileListing(dir string) func(context.Context, io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
 		return filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
 			if err == nil {

@@ -9,7 +9,7 @@ import (
 func TestMachine(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	if err := Machine(t.Context(), &out); err != nil || !strings.Contains(out.String(), "\n== /proc/meminfo\nMemTotal:") {
+	if err := WriteMachineInfo(t.Context(), &out); err != nil || !strings.Contains(out.String(), "\n== /proc/meminfo\nMemTotal:") {
 		t.Errorf("%v, it says\n%s", err, out.String())
 	}
 }

@@ -16,19 +16,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// MostProfiled is the maximum duration of a profile.
-const MostProfiled = time.Minute
+// MaxProfileDuration is the maximum duration of a profile.
+const MaxProfileDuration = time.Minute
 
 const (
-	// The profiles take one sample per blockedNanoseconds of blocking, and sample a fraction of
-	// contended locks.
+	// These are the sampling rates. The block profile takes one sample per blockedNanoseconds of blocking. The mutex
+	// profile samples one in every contended lock contentions.
 	blockedNanoseconds = 10_000
 	contended          = 10
 )
 
-// spanned holds the profiles that are recorded over a period. Each function turns on the sampling
+// timedProfiles holds the profiles that are recorded over a period. Each function turns on the sampling
 // that its profile needs.
-var spanned = map[string]func(w io.Writer) (end func() error, err error){
+var timedProfiles = map[string]func(w io.Writer) (end func() error, err error){
 	"cpu": func(w io.Writer) (func() error, error) {
 		return func() error { pprof.StopCPUProfile(); return nil }, pprof.StartCPUProfile(w)
 	},
@@ -47,7 +47,7 @@ var instant = []string{"allocs", "goroutine", "heap", "threadcreate"}
 
 // Profiles returns the names of all profiles.
 func Profiles() []string {
-	return slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(spanned)), instant...)))
+	return slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(timedProfiles)), instant...)))
 }
 
 // CheckProfile refuses an unknown profile, and one that would take too long.
@@ -55,8 +55,8 @@ func CheckProfile(name string, span time.Duration) error {
 	if !slices.Contains(Profiles(), name) {
 		return model.Errorf(model.CodeInvalid, "there is no profile %q, only %s", name, strings.Join(Profiles(), ", "))
 	}
-	if span < 0 || span > MostProfiled {
-		return model.Errorf(model.CodeInvalid, "a profile takes at most %v, not %v", MostProfiled, span)
+	if span < 0 || span > MaxProfileDuration {
+		return model.Errorf(model.CodeInvalid, "a profile takes at most %v, not %v", MaxProfileDuration, span)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func Profile(ctx context.Context, w io.Writer, name string, span time.Duration) 
 		return model.Errorf(model.CodeConflict, "another profile is being recorded; only one can run at a time")
 	}
 	defer profiling.Unlock()
-	begin := spanned[name]
+	begin := timedProfiles[name]
 	if begin == nil {
 		return writeProfile(name, w)
 	}
@@ -104,9 +104,9 @@ func writeProfile(name string, w io.Writer) error {
 // process is paused meanwhile.
 const manyGoroutines = 10_000
 
-// Goroutines writes the stack of each goroutine and how long it has been waiting. If there are very
+// WriteGoroutines writes the stack of each goroutine and how long it has been waiting. If there are very
 // many, it writes only a count per stack.
-func Goroutines(_ context.Context, w io.Writer) error {
+func WriteGoroutines(_ context.Context, w io.Writer) error {
 	detail := 2
 	if runtime.NumGoroutine() > manyGoroutines {
 		detail = 1

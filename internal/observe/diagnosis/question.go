@@ -4,7 +4,7 @@ import "time"
 
 // The topics that a node can be asked about.
 const (
-	// AboutReport is everything at once, as a tar.
+	// AboutReport asks for the node's whole diagnostic report, as a tar archive.
 	AboutReport = "report"
 	// AboutProfile is one profile, in the format of pprof.
 	AboutProfile = "profile"
@@ -14,17 +14,18 @@ const (
 	// go to the leader, which sends the events.
 	AboutWebhooks    = "webhooks"
 	AboutWebhookTest = "webhook-test"
-	// AboutPruning has the node remove the modules that nothing names.
+	// AboutPruning makes the node remove the WebAssembly modules that nothing refers to.
 	AboutPruning = "prune-modules"
-	// AboutTrends is the node's figures of the last hour.
+	// AboutTrends asks for the node's metrics of the last hour.
 	AboutTrends = "trends"
-	// AboutVitals is the figures of all sites, which only the leader has.
+	// AboutVitals asks for the health measurements that the sites report, such as disk usage. Only the leader has them.
 	AboutVitals = "vitals"
 )
 
 // Question is a request for information about a node. Nodes forward it to each other.
 type Question struct {
-	About string `json:"about"`
+	// Topic says what is asked. It is one of the About constants.
+	Topic string `json:"about"`
 	// Profile is the name of the profile; see Profiles.
 	Profile string `json:"profile,omitempty"`
 	// Level is the log level. "" means the configured level.
@@ -35,8 +36,8 @@ type Question struct {
 	Module string `json:"module,omitempty"`
 	// DryRun asks only what pruning would remove.
 	DryRun bool `json:"dry_run,omitempty"`
-	// For is how long the level applies, or how long a profile or a report is recorded.
-	For time.Duration `json:"for,omitempty"`
+	// Duration is how long the level applies, or how long a profile or a report is recorded.
+	Duration time.Duration `json:"for,omitempty"`
 }
 
 // LogLevel is the response to a question about the log level.

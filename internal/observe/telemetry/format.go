@@ -9,7 +9,7 @@ import (
 // Kind is the type of a metric.
 type Kind string
 
-// The kinds, as both text formats name them.
+// The metric types, as the Prometheus and OpenMetrics text formats name them.
 const (
 	Counter   Kind = "counter"
 	Gauge     Kind = "gauge"

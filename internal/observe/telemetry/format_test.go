@@ -59,7 +59,7 @@ func TestTable(t *testing.T) {
 			t.Errorf("%+v: a counter's name ends with _total, and no other's; each has a description", m)
 		}
 	}
-	for name, b := range map[string]Buckets{"Calls": Calls, "Jobs": Jobs, "Sizes": Sizes, "Counts": Counts} {
+	for name, b := range map[string]Buckets{"Calls": CallBuckets, "Jobs": JobBuckets, "Sizes": SizeBuckets, "Counts": CountBuckets} {
 		if !slices.IsSorted(b) {
 			t.Errorf("%s: bounds are not in order: %v", name, b)
 		}

@@ -1,7 +1,6 @@
 package telemetry
 
-// table has all metrics of this program, in the order of their names. docs/metrics.md is made
-// of it.
+// table lists all metrics of this program, sorted by name. docs/metrics.md is generated from it.
 var table = []Metric{
 	{"oprc_audit_failing", Gauge, "", "1 while audit records can't be written; see `audit.on_full`."},
 	{"oprc_audit_lost_records_total", Counter, "", "Audit records lost to a full or slow disk."},

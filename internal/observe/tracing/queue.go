@@ -17,9 +17,9 @@ const (
 	warnEvery = 10 * time.Minute
 )
 
-// queue sits in front of the library's queue, which drops spans without counting them when it is
-// full. It admits only as many spans as always fit. It also sits behind that queue, as the
-// exporter, and so knows which spans have left.
+// queue wraps the OpenTelemetry SDK's batch processor, which drops spans without counting them when it is full. queue
+// admits only as many spans as the processor can hold, and counts the others. It also acts as the processor's exporter
+// (see sender), and so knows when spans have left.
 type queue struct {
 	sdk.SpanProcessor
 	waiting atomic.Int64

@@ -46,15 +46,15 @@ func (s *Span) TraceID() string {
 	return s.span.SpanContext().TraceID().String()
 }
 
-// Text sets a string attribute, unless the value is empty.
-func (s *Span) Text(name, value string) {
+// SetString sets a string attribute, unless the value is empty.
+func (s *Span) SetString(name, value string) {
 	if s != nil && value != "" {
 		s.span.SetAttributes(attribute.String(name, value))
 	}
 }
 
-// Number sets an integer attribute.
-func (s *Span) Number(name string, value int64) {
+// SetInt sets an integer attribute.
+func (s *Span) SetInt(name string, value int64) {
 	if s != nil {
 		s.span.SetAttributes(attribute.Int64(name, value))
 	}
@@ -78,17 +78,17 @@ func (s *Span) End(err error) {
 	s.span.End()
 }
 
-// IDOf returns the id of the trace that a W3C trace context belongs to, or "" if the context is
+// TraceIDOf returns the id of the trace that a W3C trace context belongs to, or "" if the context is
 // invalid or not sampled.
-func IDOf(traceParent string) string {
+func TraceIDOf(traceParent string) string {
 	if caller := trace.SpanContextFromContext(within(traceParent)); caller.IsSampled() {
 		return caller.TraceID().String()
 	}
 	return ""
 }
 
-// PassOn returns a caller's W3C trace context for forwarding, or "" if it is malformed.
-func PassOn(traceParent string) string {
+// SanitizeTraceParent returns a caller's W3C trace context for forwarding, or "" if it is malformed.
+func SanitizeTraceParent(traceParent string) string {
 	if traceParent == "" {
 		return ""
 	}

@@ -83,9 +83,9 @@ func (t *Tracer) Close(ctx context.Context) error {
 	return nil
 }
 
-// Request starts the span of an incoming request. traceParent is the request's W3C trace context,
+// StartRequest starts the span of an incoming request. traceParent is the request's W3C trace context,
 // if any. It returns nil if the request is not traced.
-func (t *Tracer) Request(name string, traceParent []byte) *Span {
+func (t *Tracer) StartRequest(name string, traceParent []byte) *Span {
 	if t == nil {
 		return nil
 	}
@@ -100,21 +100,21 @@ func (t *Tracer) Request(name string, traceParent []byte) *Span {
 	return t.begin(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
 }
 
-// Part is work that is done on behalf of a traced request.
-type Part struct {
+// ChildSpan describes the span of work that is done on behalf of a traced request.
+type ChildSpan struct {
 	Name string
-	// Begun is its start time. Zero means now.
-	Begun time.Time
-	// Calls is true if it calls another program.
-	Calls bool
-	// Late is true if it runs so long after the request that it gets its own trace, linked to the
-	// request's.
-	Late bool
+	// StartTime is when the work began. Zero means now.
+	StartTime time.Time
+	// IsClient is true if the work is a call to another program. The span then has the kind client.
+	IsClient bool
+	// NewTrace puts the span in its own trace, linked to the request's trace. It is for work that runs long after the
+	// request.
+	NewTrace bool
 }
 
-// Part starts a span for a part of the work that traceParent identifies. It returns nil if
+// StartChild starts a span for a part of the work that traceParent identifies. It returns nil if
 // traceParent is invalid or not sampled.
-func (t *Tracer) Part(traceParent string, part Part) *Span {
+func (t *Tracer) StartChild(traceParent string, part ChildSpan) *Span {
 	if t == nil || traceParent == "" {
 		return nil
 	}
@@ -124,13 +124,13 @@ func (t *Tracer) Part(traceParent string, part Part) *Span {
 		return nil
 	}
 	var options []trace.SpanStartOption
-	if !part.Begun.IsZero() {
-		options = append(options, trace.WithTimestamp(part.Begun))
+	if !part.StartTime.IsZero() {
+		options = append(options, trace.WithTimestamp(part.StartTime))
 	}
-	if part.Calls {
+	if part.IsClient {
 		options = append(options, trace.WithSpanKind(trace.SpanKindClient))
 	}
-	if part.Late {
+	if part.NewTrace {
 		options = append(options, trace.WithNewRoot(), trace.WithLinks(trace.Link{SpanContext: origin}))
 	}
 	return t.begin(ctx, part.Name, options...)

@@ -80,11 +80,11 @@ func TestWhatIsTraced(t *testing.T) {
 		{"x" + sampled[1:], 0, false}, {"x" + unsampled[1:], 1, true}, {strings.Repeat("0", 55), 1, true},
 	} {
 		tracer.SetRatio(tt.ratio)
-		span := tracer.Request("GET /", []byte(tt.parent))
+		span := tracer.StartRequest("GET /", []byte(tt.parent))
 		if (span != nil) != tt.want {
 			t.Errorf("%q at %v: got %v", tt.parent, tt.ratio, span)
 		}
-		if tt.parent == sampled && (span.TraceID() != caller || tracing.IDOf(span.TraceParent()) != caller) {
+		if tt.parent == sampled && (span.TraceID() != caller || tracing.TraceIDOf(span.TraceParent()) != caller) {
 			t.Errorf("got trace %s, want the caller's", span.TraceID())
 		}
 		span.End(nil)
@@ -92,7 +92,7 @@ func TestWhatIsTraced(t *testing.T) {
 	tracer.SetRatio(0.5)
 	traced := 0
 	for range 1000 {
-		if span := tracer.Request("GET /", nil); span != nil {
+		if span := tracer.StartRequest("GET /", nil); span != nil {
 			traced++
 		}
 	}
@@ -109,16 +109,16 @@ func TestWhatIsTraced(t *testing.T) {
 func TestParts(t *testing.T) {
 	c := testotlp.New(t)
 	tracer, _ := open(t, c.URL, 1, io.Discard)
-	request := tracer.Request("PUT /", nil)
+	request := tracer.StartRequest("PUT /", nil)
 	begun := time.Now().Add(-time.Minute)
-	part := tracer.Part(request.TraceParent(), tracing.Part{Name: "apply", Begun: begun})
-	part.Text(tracing.Deployment, "shop")
-	part.Number(tracing.Index, 7)
+	part := tracer.StartChild(request.TraceParent(), tracing.ChildSpan{Name: "apply", StartTime: begun})
+	part.SetString(tracing.Deployment, "shop")
+	part.SetInt(tracing.Index, 7)
 	part.End(errors.New("get http://u:canary@host: refused"))
-	late := tracer.Part(request.TraceParent(), tracing.Part{Name: "crm deploy", Calls: true, Late: true})
+	late := tracer.StartChild(request.TraceParent(), tracing.ChildSpan{Name: "crm deploy", IsClient: true, NewTrace: true})
 	late.End(nil)
 	for _, parent := range []string{"", unsampled, "nonsense"} {
-		if span := tracer.Part(parent, tracing.Part{Name: "none"}); span != nil {
+		if span := tracer.StartChild(parent, tracing.ChildSpan{Name: "none"}); span != nil {
 			t.Errorf("a part of %q is traced", parent)
 		}
 	}
@@ -129,10 +129,10 @@ func TestParts(t *testing.T) {
 		spans[s.Name] = s
 	}
 	apply, root := spans["apply"], spans["PUT /"]
-	if apply.Parent != root.ID || apply.Trace != root.Trace || root.Parent != "" || !apply.Begun.Equal(begun.Round(0)) || apply.Node != "n1" {
+	if apply.Parent != root.ID || apply.Trace != root.Trace || root.Parent != "" || !apply.Start.Equal(begun.Round(0)) || apply.Node != "n1" {
 		t.Errorf("got %+v below %+v", apply, root)
 	}
-	if apply.About[tracing.Deployment] != "shop" || apply.About[tracing.Index] != "7" || !apply.Failed || root.Failed || strings.Contains(apply.About["status"], "canary") {
+	if apply.Attributes[tracing.Deployment] != "shop" || apply.Attributes[tracing.Index] != "7" || !apply.Failed || root.Failed || strings.Contains(apply.Attributes["status"], "canary") {
 		t.Errorf("got %+v", apply)
 	}
 	if own := spans["crm deploy"]; own.Trace == root.Trace || own.Parent != "" || len(own.Links) != 1 || own.Links[0] != root.Trace || len(spans) != 3 {
@@ -150,7 +150,7 @@ func TestCollectorHangs(t *testing.T) {
 	begun := time.Now()
 	const many = 6000
 	for range many {
-		tracer.Request("GET /", nil).End(nil)
+		tracer.StartRequest("GET /", nil).End(nil)
 	}
 	if took := time.Since(begun); took > limit {
 		t.Errorf("%d spans took %v", many, took)
@@ -169,13 +169,13 @@ func TestCollectorHangs(t *testing.T) {
 // TestCollectorRefuses: that is told once, not with each batch, and so is the end of it.
 func TestCollectorRefuses(t *testing.T) {
 	c := testotlp.New(t)
-	c.Refuse.Store(401)
+	c.FailureStatus.Store(401)
 	var log lines
 	tracer, set := open(t, c.URL, 1, &log)
 	send := func(spans int) {
 		t.Helper()
 		for range spans {
-			tracer.Request("GET /", nil).End(nil)
+			tracer.StartRequest("GET /", nil).End(nil)
 		}
 	}
 	await := func(result string, want uint64) {
@@ -192,7 +192,7 @@ func TestCollectorRefuses(t *testing.T) {
 	}
 	send(3 * 512) // batches that are full go at once
 	await("failed", 3*512)
-	c.Refuse.Store(0)
+	c.FailureStatus.Store(0)
 	send(512)
 	await("sent", 512)
 	end(t, tracer, time.Minute)
@@ -209,9 +209,9 @@ func TestOff(t *testing.T) {
 	}
 	parent := []byte(sampled)
 	if allocations := testing.AllocsPerRun(100, func() {
-		span := tracer.Request("GET /", parent)
-		span.Text(tracing.Deployment, "shop")
-		tracer.Part(sampled, tracing.Part{Name: "commit"}).End(nil)
+		span := tracer.StartRequest("GET /", parent)
+		span.SetString(tracing.Deployment, "shop")
+		tracer.StartChild(sampled, tracing.ChildSpan{Name: "commit"}).End(nil)
 		span.End(nil)
 	}); allocations != 0 {
 		t.Errorf("%v allocations", allocations)

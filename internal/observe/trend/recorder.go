@@ -1,7 +1,7 @@
-// Package trend keeps a node's figures of the last hour in memory, and adds up those of all nodes.
-// It serves the console's small graphs; Prometheus is for everything longer or finer.
+// Package trend keeps a node's metrics of the last hour in memory, and adds up those of all nodes. It serves the small
+// graphs of the web console. Use Prometheus for longer periods or finer detail.
 //
-// Counting takes no lock. A mutex guards the ring, which is written once every Interval.
+// Counting takes no lock. A mutex guards the ring buffer of minutes, which is written once every Interval.
 package trend
 
 import (
@@ -14,7 +14,7 @@ import (
 const (
 	// Interval is how often a node must call Sample.
 	Interval = 10 * time.Second
-	// minutes is the length of the ring.
+	// minutes is the length of the ring buffer, which has one element for each minute.
 	minutes = 60
 )
 
@@ -30,25 +30,28 @@ const buckets = len(bounds) + 1
 
 // Minute is what one node counted in one minute. Nodes send it to each other as JSON.
 type Minute struct {
-	// Number counts minutes since 1970, by the node's clock.
-	Number int64 `json:"number"`
-	// Seconds is how long the node counted.
+	// UnixMinute counts minutes since 1970, by the node's clock.
+	UnixMinute int64 `json:"number"`
+	// Seconds is how much of the minute the counts cover.
 	Seconds float32 `json:"seconds"`
-	// Led means that the node was the leader for some of that time.
-	Led bool `json:"led,omitempty"`
+	// WasLeader means that the node was the leader for some of that time.
+	WasLeader bool `json:"led,omitempty"`
 	// Units is the last number of running units, or -1 if the node was not ready.
-	Units    int32           `json:"units"`
-	Changes  uint32          `json:"changes,omitempty"`
-	Edits    uint32          `json:"edits,omitempty"`
-	CRMCalls uint32          `json:"crm_calls,omitempty"`
+	Units int32 `json:"units"`
+	// Changes counts the writes that the node proposed.
+	Changes uint32 `json:"changes,omitempty"`
+	// Edits counts the requests that changed a package, a deployment or a cluster.
+	Edits    uint32 `json:"edits,omitempty"`
+	CRMCalls uint32 `json:"crm_calls,omitempty"`
+	// Requests counts the API requests in each latency bucket.
 	Requests [buckets]uint32 `json:"requests"`
 }
 
 // Reading is the state of a node at the time of a sample.
 type Reading struct {
-	// Ready means that the node's view is current. Units is ignored otherwise.
-	Ready, Leads bool
-	Units        int
+	// Ready means that the node's view of the units is up to date. Units is ignored otherwise.
+	Ready, IsLeader bool
+	Units           int
 	// CRMCalls counts all calls since the node started.
 	CRMCalls uint64
 }
@@ -67,14 +70,14 @@ type Recorder struct {
 // NewRecorder returns a recorder that counts from now on.
 func NewRecorder(now time.Time) *Recorder { return &Recorder{sampled: now} }
 
-// Changed counts a write that this node proposed.
-func (r *Recorder) Changed() { r.changes.Add(1) }
+// CountWrite counts a write that this node proposed.
+func (r *Recorder) CountWrite() { r.changes.Add(1) }
 
-// Edited counts a request that changed a package, deployment or cluster.
-func (r *Recorder) Edited() { r.edits.Add(1) }
+// CountEdit counts a request that changed a package, deployment or cluster.
+func (r *Recorder) CountEdit() { r.edits.Add(1) }
 
-// Answered counts a request and its duration.
-func (r *Recorder) Answered(took time.Duration) {
+// ObserveRequest counts a request and its duration.
+func (r *Recorder) ObserveRequest(took time.Duration) {
 	bucket, _ := slices.BinarySearch(bounds[:], took)
 	r.requests[bucket].Add(1)
 }
@@ -86,11 +89,11 @@ func (r *Recorder) Sample(now time.Time, read Reading) {
 	elapsed := now.Sub(r.sampled)
 	number := now.Unix() / 60
 	m := &r.ring[number%minutes]
-	if m.Number != number {
-		*m = Minute{Number: number}
+	if m.UnixMinute != number {
+		*m = Minute{UnixMinute: number}
 	}
 	m.Seconds += float32(elapsed.Seconds())
-	m.Led = m.Led || read.Leads
+	m.WasLeader = m.WasLeader || read.IsLeader
 	m.Units = -1
 	if read.Ready {
 		m.Units = int32(read.Units)

@@ -7,14 +7,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Sum adds up the rings of all nodes over the hour that ends now. A node that could not be asked has
-// an empty ring.
+// Sum adds up the per-minute counts of all nodes over the hour that ends now. rings has one element for each node,
+// which is empty if the node could not be asked.
 func Sum(now time.Time, rings [][]Minute) []model.TrendMinute {
 	first := now.Unix()/60 - minutes + 1
 	var known [minutes][]Minute
 	for _, ring := range rings {
 		for _, m := range ring {
-			if i := m.Number - first; i >= 0 && i < minutes && m.Seconds > 0 {
+			if i := m.UnixMinute - first; i >= 0 && i < minutes && m.Seconds > 0 {
 				known[i] = append(known[i], m)
 			}
 		}
@@ -41,11 +41,12 @@ func sumOf(known []Minute) (sum model.TrendMinute) {
 	var requests [buckets]float64
 	units, led := -1, false
 	for _, m := range known {
-		// Nodes sample at different moments, so each has its own share of the current minute.
+		// Add up rates instead of counts. Nodes sample at different moments, so each has covered a different part of
+		// the current minute.
 		changes += float64(m.Changes) / float64(m.Seconds)
 		calls += float64(m.CRMCalls) / float64(m.Seconds)
 		units = max(units, int(m.Units)) // every node sees all units
-		led = led || m.Led
+		led = led || m.WasLeader
 		sum.Edits += int(m.Edits)
 		for i, n := range m.Requests {
 			requests[i] += float64(n)
@@ -55,7 +56,7 @@ func sumOf(known []Minute) (sum model.TrendMinute) {
 		sum.UnitsRunning = &units
 	}
 	sum.ChangesPerSecond, sum.LatencyMS = rounded(changes), percentile(requests, 0.99)
-	// The leader makes nearly all calls. Without its figures, a sum would claim that there were none.
+	// The leader makes nearly all CRM calls. Without the leader's counts, the sum would wrongly show no calls.
 	if led {
 		sum.CRMCallsPerSecond = rounded(calls)
 	}

@@ -25,29 +25,29 @@ func run(from, to int, work func(r *Recorder, read *Reading)) *Recorder {
 }
 
 func leader(r *Recorder, read *Reading) {
-	read.Leads, read.Units, read.CRMCalls = true, 7, read.CRMCalls+50
+	read.IsLeader, read.Units, read.CRMCalls = true, 7, read.CRMCalls+50
 	for range 20 {
-		r.Changed()
+		r.CountWrite()
 	}
 	for range 98 {
-		r.Answered(400 * time.Microsecond)
+		r.ObserveRequest(400 * time.Microsecond)
 	}
 }
 
 func follower(r *Recorder, read *Reading) {
 	read.Units = 7
 	for range 10 {
-		r.Changed()
+		r.CountWrite()
 	}
-	r.Edited()
-	r.Answered(60 * time.Millisecond)
-	r.Answered(60 * time.Millisecond)
+	r.CountEdit()
+	r.ObserveRequest(60 * time.Millisecond)
+	r.ObserveRequest(60 * time.Millisecond)
 }
 
 func TestSum(t *testing.T) {
 	t.Parallel()
 	unready := func(_ *Recorder, read *Reading) { read.Ready, read.Units = false, 9 }
-	stalled := func(r *Recorder, _ *Reading) { r.Answered(time.Minute) }
+	stalled := func(r *Recorder, _ *Reading) { r.ObserveRequest(time.Minute) }
 	for name, c := range map[string]struct {
 		rings [][]Minute
 		// minute is the one to compare; the hour ends in minute 69.
@@ -59,7 +59,7 @@ func TestSum(t *testing.T) {
 			model.TrendMinute{UnitsRunning: new(7), ChangesPerSecond: new(3.0), LatencyMS: new(75.0), CRMCallsPerSecond: new(5.0), Edits: 6},
 		},
 		"nodes have counted for different times": {
-			[][]Minute{{{Number: noon.Unix()/60 + 69, Seconds: 10, Led: true, CRMCalls: 50}}, {{Number: noon.Unix()/60 + 69, Seconds: 20, Changes: 20}}}, 69,
+			[][]Minute{{{UnixMinute: noon.Unix()/60 + 69, Seconds: 10, WasLeader: true, CRMCalls: 50}}, {{UnixMinute: noon.Unix()/60 + 69, Seconds: 20, Changes: 20}}}, 69,
 			model.TrendMinute{UnitsRunning: new(0), ChangesPerSecond: new(1.0), CRMCallsPerSecond: new(5.0)},
 		},
 		"before the start": {[][]Minute{run(30, 70, leader).Minutes()}, 29, model.TrendMinute{}},

@@ -12,30 +12,30 @@ import (
 
 // Request is a call to the API server of a cluster, about one kind in its namespace.
 type Request struct {
-	// Verb is get, list, create, patch or delete; Kind as in paths, deployments for instance.
+	// Verb is get, list, create, patch or delete. Kind is the resource's name as in URL paths, such as deployments.
 	Verb, Kind, Name string
-	// Selector of labels, for a list.
+	// Selector is the label selector of a list.
 	Selector string
-	// ContentType is the kind of patch in Body. Manager and Force also apply to patches.
-	ContentType, Manager string
-	Force                bool
-	DryRun               bool
-	// Grace is a deletion's grace period in seconds, unless Body sets one. Negative means unset.
-	Grace int
-	Body  []byte
+	// ContentType is the kind of patch in Body. FieldManager and Force also apply to patches.
+	ContentType, FieldManager string
+	Force                     bool
+	DryRun                    bool
+	// GracePeriodSeconds is a deletion's grace period in seconds, unless Body sets one. Negative means unset.
+	GracePeriodSeconds int
+	Body               []byte
 }
 
 // Result is the API server's response and the effect of the call.
 type Result struct {
 	Body any
-	// Unit is the class that the object belongs to.
+	// Unit is the name of the unit that the Kubernetes object belongs to.
 	Unit string
 	// Created, Changed and Deleted report the effect; at most one is true.
 	Created, Changed, Deleted bool
 }
 
-// API serves a call.
-func (c *Cluster) API(r Request) (Result, error) {
+// HandleAPIRequest serves a request to the cluster's simulated Kubernetes API server.
+func (c *Cluster) HandleAPIRequest(r Request) (Result, error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
 	k, known := map[string]kind{"classruntimes": classRuntimes, "deployments": deployments, "replicasets": replicaSets, "pods": pods, claims.plural: claims}[r.Kind]
@@ -43,7 +43,7 @@ func (c *Cluster) API(r Request) (Result, error) {
 		return Result{}, notFound("the server could not find the requested resource")
 	}
 	switch {
-	case k == claims && c.volumes() == OldRole:
+	case k == claims && c.volumes() == NoClaimOrLogAccess:
 		return Result{}, forbidden(r.Verb, k.plural)
 	case k == claims && r.Verb == "create":
 		return c.createClaim(r)
@@ -187,7 +187,7 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 			return Result{}, conflict("Operation cannot be fulfilled on %s %q: uid mismatch: the provided object specified uid %s, "+
 				"and no existing object was found", k.full(), r.Name, seen)
 		}
-		if err := c.createApplied(k, r.Name, r.Manager, unlist("", decoded, false).(tree)); err != nil {
+		if err := c.createApplied(k, r.Name, r.FieldManager, unlist("", decoded, false).(tree)); err != nil {
 			return Result{}, err
 		}
 		return Result{Body: c.show(k, r.Name), Unit: c.unitOf(k, r.Name), Created: true}, nil
@@ -235,10 +235,10 @@ func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, erro
 		return func(body tree, _ owners) error { mergePatch(body, writable); return nil }, nil
 	case r.ContentType == patchStrategic && k != classRuntimes:
 		return func(body tree, _ owners) error { merge(body, writable, true); return nil }, nil
-	case r.ContentType == patchApply && r.Manager == "":
+	case r.ContentType == patchApply && r.FieldManager == "":
 		return nil, badRequest("PatchOptions.meta.k8s.io %q is invalid: fieldManager: Required value: is required for apply patch", "")
 	case r.ContentType == patchApply:
-		return func(body tree, o owners) error { return o.apply(body, r.Manager, writable, r.Force) }, nil
+		return func(body tree, o owners) error { return o.apply(body, r.FieldManager, writable, r.Force) }, nil
 	}
 	return nil, &Refusal{http.StatusUnsupportedMediaType, "UnsupportedMediaType",
 		fmt.Sprintf("the body of the request was in an unknown format - accepted media types include: %s, %s", patchMerge, patchApply)}
@@ -268,7 +268,7 @@ func (c *Cluster) createApplied(k kind, name, manager string, config tree) error
 	return nil
 }
 
-// read loads the body, unless the API server would reject it.
+// read validates the body as the API server would, and decodes its spec into r.spec.
 func (r *classRuntime) read(body tree) error {
 	var spec runtimeSpec
 	if body["spec"] == nil {
@@ -304,7 +304,7 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 		only.ResourceVersion != "" && only.ResourceVersion != strconv.FormatUint(present.version, 10) {
 		return Result{}, conflict("Operation cannot be fulfilled on %s %q: the precondition does not hold", k.full(), r.Name)
 	}
-	grace := time.Duration(r.Grace) * time.Second
+	grace := time.Duration(r.GracePeriodSeconds) * time.Second
 	if options.GracePeriodSeconds != nil {
 		grace = time.Duration(*options.GracePeriodSeconds) * time.Second
 	}
@@ -334,7 +334,7 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 			grace = 2 * time.Second // the kubelet's minimum
 		}
 		c.endPod(p, grace)
-		// Its ReplicaSet creates a replacement at once.
+		// The pod's ReplicaSet creates a replacement at once.
 		c.roll(p.set.owner)
 	}
 	return result, nil

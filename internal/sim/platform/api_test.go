@@ -12,10 +12,10 @@ func TestAPIRefuses(t *testing.T) {
 	c := l.cluster("a")
 	l.deploy(c, unit("u", "v1"))
 	apply := func(name, body string) Request {
-		return Request{Verb: "patch", Kind: "deployments", Name: name, ContentType: patchApply, Manager: "test", Body: []byte(body)}
+		return Request{Verb: "patch", Kind: "deployments", Name: name, ContentType: patchApply, FieldManager: "test", Body: []byte(body)}
 	}
 	nobody := apply("u", `{}`)
-	nobody.Manager = ""
+	nobody.FieldManager = ""
 	for name, tt := range map[string]struct {
 		request Request
 		status  int
@@ -37,7 +37,7 @@ func TestAPIRefuses(t *testing.T) {
 		"change a pod":           {Request{Verb: "patch", Kind: "pods", Name: "none"}, 405},
 		"delete another version": {Request{Verb: "delete", Kind: "deployments", Name: "u", Body: []byte(`{"preconditions":{"uid":"x"}}`)}, 409},
 	} {
-		_, err := c.API(tt.request)
+		_, err := c.HandleAPIRequest(tt.request)
 		if refused := (*Refusal)(nil); !errors.As(err, &refused) || refused.Status != tt.status {
 			t.Errorf("%s: got %v, want status %d", name, err, tt.status)
 		}
@@ -51,14 +51,14 @@ func TestNoChange(t *testing.T) {
 	l := newLab(t, Config{})
 	c := l.cluster("a")
 	l.deploy(c, unit("u", "v1"))
-	pause := Request{Verb: "patch", Kind: "deployments", Name: "u-odgm", ContentType: patchApply, Manager: "test", Body: []byte(`{"spec":{"paused":true}}`)}
+	pause := Request{Verb: "patch", Kind: "deployments", Name: "u-odgm", ContentType: patchApply, FieldManager: "test", Body: []byte(`{"spec":{"paused":true}}`)}
 	for i, want := range []bool{true, false} {
-		if got, err := c.API(pause); err != nil || got.Changed != want || got.Unit != "u" {
+		if got, err := c.HandleAPIRequest(pause); err != nil || got.Changed != want || got.Unit != "u" {
 			t.Errorf("time %d: got %+v, %v, want changed %t", i+1, got, err, want)
 		}
 	}
 	pause.Body = []byte(`{"spec":{}}`)
-	if got, err := c.API(pause); err != nil || !got.Changed || at(got.Body, "spec", "paused") != nil {
+	if got, err := c.HandleAPIRequest(pause); err != nil || !got.Changed || at(got.Body, "spec", "paused") != nil {
 		t.Errorf("given back: got %+v, %v, want it no longer paused", got, err)
 	}
 }

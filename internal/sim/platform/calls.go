@@ -8,10 +8,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Simulated is in every answer to a call, so that nobody takes it for the answer of their code.
-const Simulated = "the simulator runs no code"
+// SimulatedNotice is part of every response to a method call, so that nobody mistakes the response for the output of
+// their own code.
+const SimulatedNotice = "the simulator runs no code"
 
-// callsKey is the entry in which every method counts, as a class in TypeScript stores a field.
+// callsKey is the key of the entry in which every simulated method counts the calls on its object. The count is stored
+// the way a TypeScript class stores a field.
 const callsKey = "calls"
 
 func callsEntry(calls int) Entry { return Entry{Key: callsKey, Data: []byte(strconv.Itoa(calls))} }
@@ -26,18 +28,18 @@ type callAnswer struct {
 	// The payload is in Data if it is JSON, and otherwise in Bytes.
 	Data  json.RawMessage `json:"data,omitempty"`
 	Bytes []byte          `json:"data_base64,omitempty"`
-	Answer
+	FunctionResponse
 }
 
-// Failed returns the answer of a method that fails, in the form of the platform's SDKs.
-func Failed(status model.CallStatus, message string) model.CallResult {
-	payload, _ := json.Marshal(map[string]string{"error": message + " (" + Simulated + ")"}) // only strings
+// FailedResult returns the answer of a method that fails, in the form of the platform's SDKs.
+func FailedResult(status model.CallStatus, message string) model.CallResult {
+	payload, _ := json.Marshal(map[string]string{"error": message + " (" + SimulatedNotice + ")"}) // only strings
 	return model.CallResult{Status: status, Payload: payload}
 }
 
-// Call runs a method, as a call to the data grid's gRPC port does. A call on an object counts in its
-// entry "calls", and does not normalise the id. A Refusal is an error that the data grid reports as a
-// status of gRPC.
+// Call runs a method, as a call to the data grid's gRPC port does. A call on an object increments the object's entry
+// "calls", and does not normalise the id. A returned *Refusal stands for an error that the data grid reports as a gRPC
+// status.
 func (g Process) Call(collection string, call model.Call) (result model.CallResult, err error) {
 	err = g.do(func() error {
 		result, err = g.cluster.call(g.open(collection, call.Partition), collection, call)
@@ -46,7 +48,7 @@ func (g Process) Call(collection string, call model.Call) (result model.CallResu
 	return result, err
 }
 
-func (c *Cluster) call(s *share, collection string, call model.Call) (model.CallResult, error) {
+func (c *Cluster) call(s *gridCollection, collection string, call model.Call) (model.CallResult, error) {
 	if s == nil {
 		return model.CallResult{}, notFound("the shard is not open here, so the call would go to any class named %s", collection)
 	}
@@ -54,17 +56,17 @@ func (c *Cluster) call(s *share, collection string, call model.Call) (model.Call
 	if i := slices.IndexFunc(s.Invocations.Routes, func(r route) bool { return r.binding == call.Method }); i >= 0 {
 		r = s.Invocations.Routes[i]
 	}
-	answer := callAnswer{Simulated: Simulated, Method: call.Method, Object: call.Object,
-		Answer: Answer{Cluster: c.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}}
+	answer := callAnswer{Simulated: SimulatedNotice, Method: call.Method, Object: call.Object,
+		FunctionResponse: FunctionResponse{Cluster: c.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}}
 	runs := s.pod
 	switch {
 	case s.modules != nil && (r.module == "" || s.lacksModule(call.Partition, r)):
-		// A data grid with modules looks for every method in them.
+		// Like the real data grid, one that has any WebAssembly modules looks for every method in those modules.
 		return model.CallResult{}, &Refusal{Status: 500, Reason: "InternalError", Message: "WASM module not loaded for fn_id=" + call.Method}
 	case r.url == "":
 		return model.CallResult{}, notFound("No func %s on class %s exists", call.Method, collection)
 	case r.module != "" && len(call.Payload) == 0:
-		return Failed(model.CallSystemError, "a TypeScript class fails on an empty payload"), nil
+		return FailedResult(model.CallSystemError, "a TypeScript class fails on an empty payload"), nil
 	case r.module == "":
 		if runs = c.answering(serviceOf(r.url)); runs == nil {
 			return model.CallResult{}, unreachable("function %s does not answer", serviceOf(r.url))
@@ -77,7 +79,7 @@ func (c *Cluster) call(s *share, collection string, call model.Call) (model.Call
 		_ = json.Unmarshal(before.Data, &answer.Calls) // anything but a whole number counts as 0
 		answer.Calls++
 		if err := c.platform.write(s, at, s.objects[at].with(callsEntry(answer.Calls))); err != nil {
-			return Failed(model.CallSystemError, err.Error()), nil // the method fails, not the call
+			return FailedResult(model.CallSystemError, err.Error()), nil // the method fails, not the call
 		}
 	}
 	c.log(runs, "invoked %q on object %q", call.Method, call.Object)

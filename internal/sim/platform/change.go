@@ -2,8 +2,9 @@ package platform
 
 import "reflect"
 
-// change edits the body of a resource. edit works on copies, read rejects invalid results, and then
-// is called if anything changed. So resources may share parts of their bodies, as a pod and its Deployment do.
+// change updates the body of a resource in three steps: edit modifies a copy, read validates the result, and the
+// function then is called if the body changed. A body is never modified in place, so resources may share parts of their
+// bodies, as a pod and its Deployment do.
 func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read func(body tree) error, then func()) error {
 	body := clone(r.body).(tree)
 	managers := make(owners, len(r.owners))

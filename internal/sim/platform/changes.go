@@ -13,10 +13,11 @@ const keptChanges = 1000
 
 // changeLog holds the latest changes of a cluster's pods and Deployments.
 type changeLog struct {
-	// since is the version after which the log is complete. It is 0 until somebody lists.
+	// since is the resourceVersion after which the log is complete. It is 0, and nothing is logged, until the first
+	// list request.
 	since   uint64
 	entries []loggedChange
-	// grown is closed and dropped by the next change.
+	// grown is closed and set to nil by the next change, which wakes the watches.
 	grown chan struct{}
 }
 
@@ -42,7 +43,7 @@ func (c *Cluster) touch(r *resource) {
 	}
 }
 
-// TouchPods tells the watches that all pods have changed, as they do with a fault of their machine.
+// TouchPods sends the watches a change event for every pod, as happens when the pods' machine fails.
 func (c *Cluster) TouchPods() {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -51,9 +52,9 @@ func (c *Cluster) TouchPods() {
 	}
 }
 
-// Changes returns the events of a watch of a kind's metadata after a version, and the version that they lead
-// to. more is closed when there may be further events.
-func (c *Cluster) Changes(plural, selected string, after uint64) (events []any, version uint64, more <-chan struct{}, err error) {
+// WatchEvents returns the metadata-only watch events after a resourceVersion, for the resources of a kind that match a
+// label selector. version is the resourceVersion to continue from. more is closed when there may be further events.
+func (c *Cluster) WatchEvents(plural, selected string, after uint64) (events []any, version uint64, more <-chan struct{}, err error) {
 	s, err := parseSelector(selected)
 	if err != nil {
 		return nil, 0, nil, err
@@ -81,11 +82,13 @@ func (c *Cluster) Changes(plural, selected string, after uint64) (events []any, 
 	return events, c.platform.number, log.grown, nil
 }
 
-// managedFields has about the size that a real API server sends with each pod and Deployment.
+// managedFields is filler, with about the size of the managedFields that a real API server sends with each pod and
+// Deployment.
 var managedFields = []tree{{"manager": "kube-controller-manager", "fieldsV1": tree{"f:" + strings.Repeat("x", 2000): tree{}}}}
 
-// KeepRunning makes things happen on time, until stop is called. Otherwise they happen when somebody asks.
-func (p *Platform) KeepRunning() (stop func()) {
+// RunEventsOnTime makes a timer run the scheduled events when they are due, until stop is called. Otherwise they run
+// only at the next call to the platform.
+func (p *Platform) RunEventsOnTime() (stop func()) {
 	p.enter()
 	defer p.mu.Unlock()
 	p.watchers++
@@ -99,13 +102,13 @@ func (p *Platform) KeepRunning() (stop func()) {
 	}
 }
 
-// setAlarm schedules Settle for the next event. The caller holds mu.
+// setAlarm sets the timer that runs the next scheduled event, if a watch is open. The caller holds mu.
 func (p *Platform) setAlarm() {
 	if p.watchers == 0 || len(p.due) == 0 {
 		return
 	}
 	if left := max(p.due[0].at.Sub(p.now), time.Millisecond); p.alarm == nil {
-		p.alarm = time.AfterFunc(left, p.Settle)
+		p.alarm = time.AfterFunc(left, p.RunDueEvents)
 	} else {
 		p.alarm.Reset(left)
 	}

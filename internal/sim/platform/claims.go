@@ -13,36 +13,39 @@ import (
 type VolumeFault string
 
 const (
-	// OldRelease is the platform of 12 March 2026: its CRD has no zenoh_mode, and its data grids
-	// ignore the disk options. With OldDataGrid, only the data grids are that old.
-	OldRelease  VolumeFault = "old-release"
-	OldDataGrid VolumeFault = "old-data-grid"
-	// OldRole has no rights for claims and logs.
-	OldRole        VolumeFault = "old-role"
-	NoDefaultClass VolumeFault = "no-default-class"
-	NeverBinds     VolumeFault = "never-binds"
-	// LostMachine silences the kubelets of pods that have a volume.
+	// OldPlatformRelease simulates the platform of 12 March 2026: its CRD has no zenoh_mode, and its data grids ignore
+	// the disk options. With OldDataGrid, only the data grids are that old.
+	OldPlatformRelease VolumeFault = "old-release"
+	OldDataGrid        VolumeFault = "old-data-grid"
+	// NoClaimOrLogAccess simulates an RBAC Role without permissions for claims and pod logs.
+	NoClaimOrLogAccess    VolumeFault = "old-role"
+	NoDefaultStorageClass VolumeFault = "no-default-class"
+	ClaimsNeverBind       VolumeFault = "never-binds"
+	// LostMachine simulates a lost Kubernetes node: the running pods that have a volume become not ready, as when their
+	// kubelet stops reporting.
 	LostMachine VolumeFault = "lost-machine"
-	// NoGrowth is a storage class that cannot expand volumes.
-	NoGrowth VolumeFault = "no-growth"
-	// OpenShift refuses pods that name their own fsGroup.
+	// NoVolumeExpansion simulates a storage class that cannot expand volumes.
+	NoVolumeExpansion VolumeFault = "no-growth"
+	// OpenShift simulates that distribution, which refuses pods that set their own fsGroup.
 	OpenShift VolumeFault = "openshift"
-	// TornJournal damages the files of each shard that a data grid opens again.
+	// TornJournal simulates damaged journal files, so a data grid fails to reopen each shard that has objects.
 	TornJournal VolumeFault = "torn-journal"
-	// DiskFull, DiskWasFull and GridHangs are what the guards of volumes report. The data grids don't notice them.
+	// DiskFull, DiskWasFull and GridHangs only change what the guards report: a full disk, a disk that was full
+	// earlier, or a hanging data grid. The simulated data grids keep working.
 	DiskFull    VolumeFault = "disk-full"
 	DiskWasFull VolumeFault = "disk-was-full"
 	GridHangs   VolumeFault = "grid-hangs"
-	// NoRoot refuses pods whose init container asks for user 0, and NoInit all pods that have one.
-	NoRoot VolumeFault = "no-root"
-	NoInit VolumeFault = "no-init"
-	// NoCPULimit is a quota that refuses pods with a CPU limit.
-	NoCPULimit VolumeFault = "no-cpu-limit"
+	// RejectRootInitContainers refuses pods whose init container runs as user 0. RejectInitContainers refuses all pods
+	// that have an init container.
+	RejectRootInitContainers VolumeFault = "no-root"
+	RejectInitContainers     VolumeFault = "no-init"
+	// RejectCPULimits simulates a quota that refuses pods with a CPU limit.
+	RejectCPULimits VolumeFault = "no-cpu-limit"
 )
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, NoRoot, NoInit, NoCPULimit}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldPlatformRelease, OldDataGrid, NoClaimOrLogAccess, NoDefaultStorageClass, ClaimsNeverBind, LostMachine, NoVolumeExpansion, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, RejectRootInitContainers, RejectInitContainers, RejectCPULimits}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil
@@ -54,7 +57,7 @@ const storageClass = "standard"
 // claim is a PersistentVolumeClaim with the content of its volume.
 type claim struct {
 	resource
-	// deleted is when its deletion was requested. It remains while a pod uses it.
+	// deleted is when the claim's deletion was requested. The claim remains while a pod uses it.
 	deleted time.Time
 	volumeFiles
 }
@@ -73,12 +76,13 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 	if name == "" || text(body, "spec", "resources", "requests", "storage") == "" {
 		return Result{}, invalid("PersistentVolumeClaim %q is invalid: name and storage are required", name)
 	}
-	if c.volumes() != NoDefaultClass {
+	if c.volumes() != NoDefaultStorageClass {
 		setDefault(body, storageClass, "spec", "storageClassName")
 	}
-	setDefault(body, []any{tree{"manager": r.Manager, "operation": "Update"}}, "metadata", "managedFields")
+	setDefault(body, []any{tree{"manager": r.FieldManager, "operation": "Update"}}, "metadata", "managedFields")
 	v := &claim{resource: c.platform.newResource(claims, name, body), volumeFiles: volumeFiles{folders: map[string]*folder{}}}
-	// The id of a volume follows from this, and those of two sites must differ.
+	// A volume's id is derived from its claim's uid. Mix in the cluster's name, because the volumes of two sites must
+	// have different ids.
 	v.uid = uid(c.platform.number + uint64(crc32.ChecksumIEEE([]byte(c.name)))<<16)
 	if !r.DryRun {
 		c.claims[name] = v
@@ -93,7 +97,7 @@ func (c *Cluster) admitGrowth(v *claim, body tree) error {
 	case text(body, size...) == text(v.body, size...):
 	case !v.bound():
 		return invalid("PersistentVolumeClaim %q is invalid: spec is immutable after creation except resources.requests for bound claims", v.name)
-	case c.volumes() == NoGrowth:
+	case c.volumes() == NoVolumeExpansion:
 		return &Refusal{http.StatusForbidden, "Forbidden", fmt.Sprintf("%s %q is forbidden: only dynamically provisioned pvc can be resized "+
 			"and the storageclass that provisions the pvc must support resize", claims.plural, v.name)}
 	}
@@ -124,7 +128,7 @@ func (c *Cluster) schedule(p *pod) string {
 	switch {
 	case slices.Contains(modes, any("ReadWriteOncePod")) && c.inUse(v):
 		return "1 node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode"
-	case !v.bound() && (c.volumes() == NeverBinds || text(v.body, "spec", "storageClassName") != storageClass):
+	case !v.bound() && (c.volumes() == ClaimsNeverBind || text(v.body, "spec", "storageClassName") != storageClass):
 		return "pod has unbound immediate PersistentVolumeClaims"
 	}
 	v.body = clone(v.body).(tree) // it may share parts, see change

@@ -10,13 +10,13 @@ import (
 
 // Image describes how an image behaves in a cluster. The zero value starts at once.
 type Image struct {
-	// Waiting is why the image's containers do not start, such as ImagePullBackOff or
-	// CrashLoopBackOff, and Message is the accompanying message. Two reasons concern pods: with
-	// Unschedulable no node has room, and with FailedCreate a quota prevents their creation.
-	Waiting, Message string
-	// Boot is the time from the start of a container until it answers.
-	Boot time.Duration
-	// Private: it can only be pulled with a pull secret that exists.
+	// WaitingReason is why the image's containers do not start, such as ImagePullBackOff or CrashLoopBackOff, and
+	// Message is the accompanying message. Two reasons concern pods: with Unschedulable no node has room, and with
+	// FailedCreate a quota prevents their creation.
+	WaitingReason, Message string
+	// BootTime is the time from the start of a container until it answers.
+	BootTime time.Duration
+	// Private means that the image can only be pulled with a pull secret that exists.
 	Private bool
 }
 
@@ -41,20 +41,20 @@ type Cluster struct {
 	// owned holds the Deployments of each class, and callable the pods of each service.
 	owned    map[string]map[string]*deployment
 	callable map[string]map[string]*pod
-	// blind holds the classes whose queries the gateway sends to a data grid that is gone.
-	blind map[string]bool
+	// staleRoutes holds the classes for which the gateway still sends its queries to a data grid that is gone.
+	staleRoutes map[string]bool
 	// rotations counts how often each Secret got new values.
 	rotations map[string]int
-	// turn chooses among the pods of a function.
-	turn int
+	// roundRobin is the counter that spreads calls over the pods of a function.
+	roundRobin int
 	// downloads are the modules that data grids wait for.
 	downloads []Download
 	changes   changeLog
 }
 
-// Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,
+// AddCluster adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,
 // volumes, missing and unlinked return the current faults; they are called with the platform locked.
-func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool, unlinked func() bool) *Cluster {
+func (p *Platform) AddCluster(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool, unlinked func() bool) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()
 	if c := p.clusters[name]; c != nil {
@@ -63,7 +63,7 @@ func (p *Platform) Join(name string, images func(image string) Image, volumes fu
 	}
 	c := &Cluster{
 		platform: p, name: name, images: images, volumes: volumes, missing: missing, unlinked: unlinked, claims: map[string]*claim{}, rotations: map[string]int{},
-		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
+		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, staleRoutes: map[string]bool{},
 		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{}, services: newServices(),
 	}
 	p.clusters[name] = c
@@ -90,7 +90,7 @@ type FunctionStatus struct {
 	Ready        *bool  `json:"ready,omitempty"`
 }
 
-// Units returns the units by name.
+// Units returns the cluster's units, sorted by name.
 func (c *Cluster) Units() []Unit {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -149,9 +149,9 @@ func (c *Cluster) Delete(id string) error {
 	return nil
 }
 
-// Lose drops a unit and all its pods at once, as a rebuilt cluster would. It reports whether the
+// LoseUnit drops a unit and all its pods at once, as a rebuilt cluster would. It reports whether the
 // unit existed.
-func (c *Cluster) Lose(id string) bool {
+func (c *Cluster) LoseUnit(id string) bool {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
 	r := c.runtimes[ResourceName(id)]

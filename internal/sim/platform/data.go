@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// This file has the calls of the platform's DataService, with its quirks and its messages.
+// This file implements the methods of a data grid's gRPC DataService, with the quirks and the error messages of the
+// real platform.
 
-// The default size of a page of a listing, and the largest.
+// These are the default and the maximum number of objects in a page of a listing.
 const (
 	defaultPage = 100
 	maxPage     = 1024
 )
 
-// cursorEnd follows the id in a cursor, which is a key of the data grid's storage.
+// cursorEnd is appended to an object's id to form a listing cursor. The real data grid uses its storage keys as
+// cursors.
 const cursorEnd = "\x00\x00"
 
 // Shard is a partition of a collection, as one process or a gateway serves it.
@@ -22,13 +24,14 @@ type Shard struct {
 	platform  *Platform
 	partition uint32
 	// do calls fn with the platform locked, and with the data grid that answers.
-	do func(fn func(s *share) error) error
+	do func(fn func(s *gridCollection) error) error
 }
 
-// Shard returns a partition of a collection. Its calls fail while the process has not opened it.
+// Shard returns a handle for a partition of a collection. Calls on the handle fail until the process has opened that
+// partition.
 func (g Process) Shard(collection string, partition uint32) Shard {
 	partition = uint32(uint16(partition)) // the data grid drops the other bits
-	return Shard{g.cluster.platform, partition, func(fn func(s *share) error) error {
+	return Shard{g.cluster.platform, partition, func(fn func(s *gridCollection) error) error {
 		return g.do(func() error {
 			if s := g.open(collection, partition); s != nil {
 				return fn(s)
@@ -38,10 +41,11 @@ func (g Process) Shard(collection string, partition uint32) Shard {
 	}}
 }
 
-// Shard returns a partition of a collection, in whichever data grid of that name the gateway finds.
+// Shard returns a handle for a partition of a collection. Each call on the handle goes to whichever data grid the
+// gateway finds for that partition.
 func (g Gateway) Shard(collection string, partition uint32) Shard {
 	p := g.cluster.platform
-	return Shard{p, partition, func(fn func(s *share) error) error {
+	return Shard{p, partition, func(fn func(s *gridCollection) error) error {
 		p.enter()
 		defer p.mu.Unlock()
 		s, err := g.route(collection, partition)
@@ -55,21 +59,22 @@ func (g Gateway) Shard(collection string, partition uint32) Shard {
 // Partition returns the number of the partition.
 func (h Shard) Partition() uint32 { return h.partition }
 
-// on calls fn with the state of an object, whose last is 0 if it was never written.
-func (h Shard) on(id string, fn func(s *share, at address, state object) error) error {
+// on calls fn, with the platform locked, for the object with the given id. state.last is 0 if the object was never
+// written.
+func (h Shard) on(id string, fn func(s *gridCollection, at address, state object) error) error {
 	id, err := normalID(id)
 	if err != nil {
 		return err
 	}
 	at := address{h.partition, id}
-	return h.do(func(s *share) error { return fn(s, at, s.objects[at]) })
+	return h.do(func(s *gridCollection) error { return fn(s, at, s.objects[at]) })
 }
 
 func (o object) visible() bool { return o.last != 0 && !o.deleted }
 
 // Get returns an object and its normalised id.
 func (h Shard) Get(id string) (normal string, c Contents, err error) {
-	err = h.on(id, func(_ *share, at address, state object) error {
+	err = h.on(id, func(_ *gridCollection, at address, state object) error {
 		if !state.visible() {
 			return notFound("object not found")
 		}
@@ -79,10 +84,10 @@ func (h Shard) Get(id string) (normal string, c Contents, err error) {
 	return normal, c, err
 }
 
-// Set writes entries under their keys as they are, and keeps the object's other entries. It replaces
-// the triggers unless c has none.
+// Set writes entries without normalising their keys, and keeps the object's other entries. It replaces the triggers
+// unless c has none.
 func (h Shard) Set(id string, c Contents) error {
-	return h.on(id, func(s *share, at address, state object) error {
+	return h.on(id, func(s *gridCollection, at address, state object) error {
 		if c.Triggers != nil {
 			state.Triggers = c.Triggers
 		} else if len(c.Entries) == 0 && state.last != 0 {
@@ -92,9 +97,10 @@ func (h Shard) Set(id string, c Contents) error {
 	})
 }
 
-// Delete hides an object for good. It does nothing to an id that has no object.
+// Delete marks an object as deleted. As on the real platform, later writes to its id don't make it visible again.
+// Delete does nothing if the object does not exist.
 func (h Shard) Delete(id string) error {
-	return h.on(id, func(s *share, at address, state object) error {
+	return h.on(id, func(s *gridCollection, at address, state object) error {
 		if !state.visible() {
 			return nil
 		}
@@ -104,16 +110,16 @@ func (h Shard) Delete(id string) error {
 
 // Value is the answer of GetValue.
 type Value struct {
-	// Entry has the normalised key even if it is not Found.
+	// Entry holds the normalised key even if Found is false.
 	Entry
 	Found bool
-	// Version is that of the object, or nil if it was never written.
+	// Version is the object's version, or nil if the object was never written.
 	Version *int
 }
 
 // GetValue reads an entry by its normalised key. It also reads what was written to a deleted id.
 func (h Shard) GetValue(id, key string) (v Value, err error) {
-	err = h.on(id, func(_ *share, _ address, state object) error {
+	err = h.on(id, func(_ *gridCollection, _ address, state object) error {
 		key, err := normalKey(key)
 		v.Entry, v.Found = state.Entry(key)
 		v.Key = key
@@ -128,7 +134,7 @@ func (h Shard) GetValue(id, key string) (v Value, err error) {
 // BatchSetValues writes entries and then deletes others, all by their normalised keys. If expected
 // is not nil, it must be the object's version.
 func (h Shard) BatchSetValues(id string, entries []Entry, deleteKeys []string, expected *int) error {
-	return h.on(id, func(s *share, at address, state object) (err error) {
+	return h.on(id, func(s *gridCollection, at address, state object) (err error) {
 		entries, deleted := slices.Clone(entries), map[string]bool{}
 		for i := range entries {
 			if entries[i].Key, err = normalKey(entries[i].Key); err != nil {
@@ -157,23 +163,23 @@ func (h Shard) BatchSetValues(id string, entries []Entry, deleteKeys []string, e
 	})
 }
 
-// Listed is what a listing says about an object.
-type Listed struct {
+// ObjectSummary describes an object in a listing. Entries is the number of its entries.
+type ObjectSummary struct {
 	ID               string
 	Version, Entries int
 }
 
 // List returns up to limit objects whose ids begin with prefix, which is not normalised. Every full
 // page has a cursor, even the last.
-func (h Shard) List(prefix, cursor string, limit int) (page []Listed, next string, err error) {
+func (h Shard) List(prefix, cursor string, limit int) (page []ObjectSummary, next string, err error) {
 	limit = min(cmp.Or(limit, defaultPage), maxPage)
-	err = h.do(func(s *share) error {
+	err = h.do(func(s *gridCollection) error {
 		for id := range s.ids[h.partition].from(max(prefix, cursor)) {
 			if !strings.HasPrefix(id, prefix) {
 				break
 			}
 			if state := s.objects[address{h.partition, id}]; !state.deleted {
-				page = append(page, Listed{id, state.writes, len(state.Entries)})
+				page = append(page, ObjectSummary{id, state.writes, len(state.Entries)})
 			}
 			if len(page) == limit {
 				next = id + cursorEnd

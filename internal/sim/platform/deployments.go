@@ -17,11 +17,11 @@ type deployment struct {
 	revision int
 	// pods holds the pods that are not terminating.
 	pods map[string]*pod
-	// class is the ClassRuntime that it belongs to.
+	// class is the name of the ClassRuntime that the Deployment belongs to.
 	class string
 	// failure is why a pod could not be created.
 	failure string
-	// hash is the shortHash of the template in generation hashed.
+	// hash caches the shortHash of the pod template. hashed is the generation for which it was computed.
 	hash   string
 	hashed uint64
 }
@@ -113,7 +113,7 @@ func defaultPullPolicy(container any) {
 	}
 }
 
-// read loads the body, unless the API server would reject it.
+// read validates the body as the API server would, and decodes its spec into d.spec.
 func (d *deployment) read(body tree) error {
 	var spec deploymentSpec
 	if err := decode(body["spec"], &spec); err != nil {

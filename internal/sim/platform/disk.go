@@ -11,13 +11,14 @@ type folder struct {
 	collection string
 	objects    map[address]object
 	locked     bool
-	// spool is not saved, so the end of the simulator is like a power cut before its sync.
+	// spool holds the objects of a restore that wait for an init container to add them to the shard. Platform.Save
+	// omits it, so restarting the simulator is like a power cut before the spool was synced.
 	spool []Record
 }
 
 // openDisk reads the shards of a starting data grid from its volume. If another data grid has
 // locked a shard's folder, the shard never opens.
-func (c *Cluster) openDisk(s *share) {
+func (c *Cluster) openDisk(s *gridCollection) {
 	p, path := s.pod, cmp.Or(s.Options["storage_path"], "/data/odgm/default")
 	mounts := p.set.spec.Containers[0].VolumeMounts
 	if p.old || p.claim == nil || s.Options["storage_backend"] != "fjall" || len(mounts) == 0 || !strings.HasPrefix(path+"/", mounts[0].MountPath+"/") {
@@ -48,7 +49,7 @@ func (c *Cluster) openDisk(s *share) {
 }
 
 // closeDisk leaves the objects of a stopping data grid on its volume.
-func (c *Cluster) closeDisk(s *share) {
+func (c *Cluster) closeDisk(s *gridCollection) {
 	for at, state := range s.objects {
 		if f := s.folders[at.partition]; f != nil {
 			f.objects[at] = state

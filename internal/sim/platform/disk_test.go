@@ -12,13 +12,13 @@ import (
 func (l *lab) onDisk(c *Cluster, mode string) {
 	l.t.Helper()
 	claim := fmt.Appendf(nil, `{"metadata":{"name":"v"},"spec":{"accessModes":[%q],"resources":{"requests":{"storage":"1Gi"}}}}`, mode)
-	if _, err := c.API(Request{Verb: "create", Kind: claims.plural, Body: claim}); err != nil {
+	if _, err := c.HandleAPIRequest(Request{Verb: "create", Kind: claims.plural, Body: claim}); err != nil {
 		l.t.Fatal(err)
 	}
 	l.deploy(c, unit("u", "img:1", func(u *model.DeploymentUnit) {
 		u.ODGM.Options, u.ODGM.ZenohMode = map[string]string{"storage_backend": "fjall"}, new("client")
 	}))
-	if _, err := c.API(Request{Verb: "patch", Kind: deployments.plural, Name: "u-odgm", ContentType: patchStrategic, Body: []byte(`{"spec":{
+	if _, err := c.HandleAPIRequest(Request{Verb: "patch", Kind: deployments.plural, Name: "u-odgm", ContentType: patchStrategic, Body: []byte(`{"spec":{
 		"strategy":{"type":"Recreate"},"template":{"spec":{"volumes":[{"name":"data","persistentVolumeClaim":{"claimName":"v"}}],
 		"containers":[{"name":"odgm","volumeMounts":[{"name":"data","mountPath":"/data"}]}]}}}}`)}); err != nil {
 		l.t.Fatal(err)

@@ -13,22 +13,25 @@ type DiskImage map[string]volumeFiles
 // volumeFiles is the content of a volume.
 type volumeFiles struct {
 	folders map[string]*folder
-	// ledger is the guard's file about publications.
+	// ledger is the file in which the guard lists the publications that the volume has.
 	ledger string
-	// note is its file about changes.
+	// note is the file in which the guard records the sequence numbers up to which it has sent the volume's changes to
+	// the leader.
 	note string
-	// replaced tells the disks apart that the claim has had.
+	// replaced counts how often the claim's disk was replaced, so that each disk gets a different volume id.
 	replaced int
-	// id is set if the files come from an image, and is that of their first volume. It is not saved.
+	// id is set if the files come from a DiskImage, and is the id of the volume that they were first on. Platform.Save
+	// omits it.
 	id string
 }
 
-// volumeID returns the id that a guard finds on the volume. A new platform repeats the uids of an earlier one.
+// volumeID returns the id that a guard finds on the volume. It includes the claim's creation time, because a new
+// simulated platform generates the same uids as an earlier one.
 func (v *claim) volumeID() string {
 	return cmp.Or(v.id, fmt.Sprint(v.uid, "-", v.created.UnixMilli()+int64(v.replaced)))
 }
 
-// copy returns files that share nothing with the original. No data grid may have that open.
+// copy returns a copy of the files that can be changed independently. No data grid may have the original open.
 func (v volumeFiles) copy() volumeFiles {
 	v.folders = maps.Clone(v.folders)
 	for name, f := range v.folders {
@@ -37,7 +40,8 @@ func (v volumeFiles) copy() volumeFiles {
 	return v
 }
 
-// CopyDisk starts the machine again, and returns an image of its disk as it was in between.
+// CopyDisk simulates a reboot of the machine, and returns a copy of all volumes as they were while their data grids
+// were stopped.
 func (c *Cluster) CopyDisk() DiskImage {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -51,8 +55,8 @@ func (c *Cluster) CopyDisk() DiskImage {
 	return image
 }
 
-// MountDisk starts the machine again with another disk for its volumes. The claims stay, and those that the image lacks
-// are empty.
+// MountDisk simulates a reboot of the machine with another disk, whose volumes come from image. The claims stay, and
+// those that image lacks are empty.
 func (c *Cluster) MountDisk(image DiskImage) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

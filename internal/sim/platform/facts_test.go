@@ -30,7 +30,7 @@ func TestFact1ObjectsEndWithTheirPod(t *testing.T) {
 	if got := l.count(c); got != 0 {
 		t.Errorf("in the next pod: got %d objects, want none", got)
 	}
-	if got := l.Ended(); len(got) != 1 || got[0].Pod != pod || got[0].Objects != 10 || got[0].Lost != 10 || got[0].Unit != "u" {
+	if got := l.EndedGrids(); len(got) != 1 || got[0].Pod != pod || got[0].Objects != 10 || got[0].Lost != 10 || got[0].Unit != "u" {
 		t.Errorf("data grids that ended: got %+v, want the one with 10 objects", got)
 	}
 }
@@ -137,7 +137,7 @@ func TestFact2ReplacedRaftReplicaStaysEmpty(t *testing.T) {
 // New objects are kept while two data grids find each other; of those that were
 // changed in both, one of three comes back older.
 func TestFact2ChangedObjectsMayRevert(t *testing.T) {
-	l := newLab(t, Config{Delays: Delays{Copy: time.Minute}})
+	l := newLab(t, Config{Delays: Delays{Replication: time.Minute}})
 	a, b := l.cluster("a"), l.cluster("b")
 	l.deploy(a, unit("u1", "v1"))
 	if _, err := b.Deploy(unit("u2", "v1", shard(7))); err != nil {
@@ -265,7 +265,7 @@ func TestFact6NobodyLooksAgain(t *testing.T) {
 func TestFact6ReadyWithAMissingImage(t *testing.T) {
 	l := newLab(t, Config{})
 	c := l.cluster("a")
-	l.images["none"] = Image{Waiting: "ImagePullBackOff", Message: "not found"}
+	l.images["none"] = Image{WaitingReason: "ImagePullBackOff", Message: "not found"}
 	l.deploy(c, unit("u", "v1", oneRoute))
 	l.setImage(c, "u", "none")
 	l.wait(time.Hour)
@@ -287,7 +287,7 @@ func TestFact6ReadyWithAMissingImage(t *testing.T) {
 
 // Fact7: without OPRC_CRM_FEATURES_FSM nothing gets past Progressing.
 func TestFact7NothingRunsWithoutTheStateMachine(t *testing.T) {
-	l := newLab(t, Config{FSMOff: true})
+	l := newLab(t, Config{DisableCRMStateMachine: true})
 	c := l.cluster("a")
 	if _, err := c.Deploy(unit("u", "v1", oneRoute)); err != nil {
 		t.Fatal(err)
@@ -363,7 +363,7 @@ func TestFact11FunctionsAreAwayWhileTheyBoot(t *testing.T) {
 	} {
 		l := newLab(t, Config{})
 		c := l.cluster("a")
-		l.images["v1"], l.images["v2"] = Image{Boot: 8 * time.Second}, Image{Boot: 8 * time.Second}
+		l.images["v1"], l.images["v2"] = Image{BootTime: 8 * time.Second}, Image{BootTime: 8 * time.Second}
 		l.deploy(c, unit("u", "v1", oneRoute))
 		if tt.fields != "" {
 			l.patch(c, "deployments", "u", `{"spec":{"template":{"spec":{"containers":[{"name":"function",`+tt.fields+`}]}}}}`)
@@ -422,7 +422,7 @@ func TestFact12EndingDataGridGoesOn(t *testing.T) {
 func TestFact13SurplusDataGrid(t *testing.T) {
 	surplus := 0
 	for seed := range uint64(40) {
-		l := newLab(t, Config{Surplus: true, Seed: seed})
+		l := newLab(t, Config{ApplyTwice: true, Seed: seed})
 		c := l.cluster("a")
 		l.deploy(c, unit("u", "v1"))
 		if len(l.pods(c, "u-odgm")) == 2 {

@@ -8,15 +8,15 @@ import (
 // dataKey is the entry that Put writes and Get reads.
 const dataKey = "data"
 
-// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS). Only Shard
-// takes a partition; see locate for the other methods.
+// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS). Only the method Shard takes a
+// partition. The other methods find the partition themselves; see locate.
 type Gateway struct{ cluster *Cluster }
 
 // Gateway returns the cluster's gateway.
 func (c *Cluster) Gateway() Gateway { return Gateway{c} }
 
-// Answer is a function's response. It identifies the function that responded.
-type Answer struct {
+// FunctionResponse is a simulated function's response. It identifies the function that responded.
+type FunctionResponse struct {
 	Cluster string `json:"cluster"`
 	Unit    string `json:"unit"`
 	// Image is the image of a container, or the URL of a module.
@@ -26,8 +26,8 @@ type Answer struct {
 	Secrets string `json:"secrets,omitempty"`
 }
 
-// locate returns the address of an id: in the first partition that knows it, or else in one that its
-// hash picks.
+// locate returns the address of an object. Its partition is the lowest one that already has the id, or else is chosen
+// by the id's hash.
 func (g Gateway) locate(class, id string) address {
 	var picked uint32
 	var known []uint32
@@ -47,11 +47,11 @@ func (g Gateway) locate(class, id string) address {
 
 // route picks the data grid for a query about a partition. It prefers a data grid in this cluster,
 // even one that has just started and has no objects yet, and then the oldest.
-func (g Gateway) route(class string, partition uint32) (*share, error) {
-	if g.cluster.blind[class] {
+func (g Gateway) route(class string, partition uint32) (*gridCollection, error) {
+	if g.cluster.staleRoutes[class] {
 		return nil, unreachable("%s: the gateway asks a data grid that is gone", class)
 	}
-	var best *share
+	var best *gridCollection
 	for _, s := range g.cluster.platform.grids[class] {
 		if len(s.shards[partition]) > 0 && (best == nil || s.cluster == g.cluster && best.cluster != g.cluster) {
 			best = s
@@ -64,7 +64,7 @@ func (g Gateway) route(class string, partition uint32) (*share, error) {
 }
 
 // on calls fn with the platform locked, and with the state of an object, which may not exist.
-func (g Gateway) on(class, id string, fn func(s *share, at address, state object) error) error {
+func (g Gateway) on(class, id string, fn func(s *gridCollection, at address, state object) error) error {
 	id, err := normalID(id)
 	if err != nil {
 		return err
@@ -79,9 +79,9 @@ func (g Gateway) on(class, id string, fn func(s *share, at address, state object
 	return fn(s, at, s.objects[at])
 }
 
-// onVisible is on for an object that must exist.
-func (g Gateway) onVisible(class, id string, fn func(s *share, at address, state object) error) error {
-	return g.on(class, id, func(s *share, at address, state object) error {
+// onVisible is like the method on, but fails if the object does not exist or was deleted.
+func (g Gateway) onVisible(class, id string, fn func(s *gridCollection, at address, state object) error) error {
+	return g.on(class, id, func(s *gridCollection, at address, state object) error {
 		if !state.visible() {
 			return notFound("%s: there is no object %q", class, id)
 		}
@@ -89,8 +89,8 @@ func (g Gateway) onVisible(class, id string, fn func(s *share, at address, state
 	})
 }
 
-func (g Gateway) putting(data []byte) func(s *share, at address, state object) error {
-	return func(s *share, at address, state object) error {
+func (g Gateway) putting(data []byte) func(s *gridCollection, at address, state object) error {
+	return func(s *gridCollection, at address, state object) error {
 		return g.cluster.platform.write(s, at, state.with(Entry{Key: dataKey, Data: slices.Clone(data)}))
 	}
 }
@@ -98,21 +98,21 @@ func (g Gateway) putting(data []byte) func(s *share, at address, state object) e
 // Put writes the entry "data" of an object.
 func (g Gateway) Put(class, id string, data []byte) error { return g.on(class, id, g.putting(data)) }
 
-// Update is Put for an object that exists.
+// Update is like Put, but fails if the object does not exist.
 func (g Gateway) Update(class, id string, data []byte) error {
 	return g.onVisible(class, id, g.putting(data))
 }
 
-// Delete hides an object for good.
+// Delete marks an object as deleted. As on the real platform, later writes to its id don't make it visible again.
 func (g Gateway) Delete(class, id string) error {
-	return g.onVisible(class, id, func(s *share, at address, state object) error {
+	return g.onVisible(class, id, func(s *gridCollection, at address, state object) error {
 		return g.cluster.platform.write(s, at, state.hidden())
 	})
 }
 
 // Get reads the entry "data" of an object, or nil if it has none.
 func (g Gateway) Get(class, id string) (data []byte, err error) {
-	err = g.onVisible(class, id, func(_ *share, _ address, state object) error {
+	err = g.onVisible(class, id, func(_ *gridCollection, _ address, state object) error {
 		entry, _ := state.Entry(dataKey)
 		data = slices.Clone(entry.Data)
 		return nil
@@ -126,7 +126,7 @@ func (g Gateway) List(class string) ([]string, error) {
 	p := g.cluster.platform
 	p.enter()
 	defer p.mu.Unlock()
-	if _, err := g.route(class, 0); err != nil && (g.cluster.blind[class] || len(p.grids[class]) == 0) {
+	if _, err := g.route(class, 0); err != nil && (g.cluster.staleRoutes[class] || len(p.grids[class]) == 0) {
 		return nil, err
 	}
 	ids, seen := []string{}, map[address]bool{}
@@ -152,44 +152,44 @@ func (g Gateway) List(class string) ([]string, error) {
 }
 
 // Invoke calls a function of a class, by its binding, on an object.
-func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
+func (g Gateway) Invoke(class, id, binding string) (FunctionResponse, error) {
 	p := g.cluster.platform
 	p.enter()
 	defer p.mu.Unlock()
 	partition := g.locate(class, id).partition
 	s, err := g.route(class, partition)
 	if err != nil {
-		return Answer{}, err
+		return FunctionResponse{}, err
 	}
 	for _, other := range p.grids[class] {
 		if !other.pod.deleted.IsZero() {
-			return Answer{}, unreachable("%s: data grid %s is to end and takes invocations all the same", class, other.pod.name)
+			return FunctionResponse{}, unreachable("%s: data grid %s is to end and takes invocations all the same", class, other.pod.name)
 		}
 	}
 	i := slices.IndexFunc(s.Invocations.Routes, func(r route) bool { return r.binding == binding })
 	if i < 0 {
-		return Answer{}, notFound("%s: no function is bound to %q", class, binding)
+		return FunctionResponse{}, notFound("%s: no function is bound to %q", class, binding)
 	}
 	switch r := s.Invocations.Routes[i]; {
 	case s.lacksModule(partition, r):
-		return Answer{}, unreachable("%s: WASM module not loaded for fn_id=%s", class, binding)
+		return FunctionResponse{}, unreachable("%s: WASM module not loaded for fn_id=%s", class, binding)
 	case r.module != "":
-		return Answer{Cluster: s.cluster.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}, nil
+		return FunctionResponse{Cluster: s.cluster.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}, nil
 	}
 	service := serviceOf(s.Invocations.Routes[i].url)
 	called := s.cluster.answering(service)
 	if called == nil {
-		return Answer{}, unreachable("%s: function %s does not answer", class, service)
+		return FunctionResponse{}, unreachable("%s: function %s does not answer", class, service)
 	}
 	s.cluster.log(called, "invoked %q on object %q", binding, id)
-	return Answer{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image, Secrets: called.secrets}, nil
+	return FunctionResponse{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image, Secrets: called.secrets}, nil
 }
 
 // Restart restarts the gateway, which then rediscovers the data grids.
 func (g Gateway) Restart() {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
-	clear(g.cluster.blind)
+	clear(g.cluster.staleRoutes)
 	g.cluster.touch(g.cluster.services[0])
 }
 
@@ -197,12 +197,12 @@ func (g Gateway) Restart() {
 func (g Gateway) LoseRoute(class string) {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
-	g.cluster.blind[class] = true
+	g.cluster.staleRoutes[class] = true
 }
 
-// Blind returns the classes that the gateway cannot reach until it is restarted.
-func (g Gateway) Blind() []string {
+// UnreachableClasses returns the classes that the gateway cannot reach until it is restarted.
+func (g Gateway) UnreachableClasses() []string {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
-	return slices.Sorted(maps.Keys(g.cluster.blind))
+	return slices.Sorted(maps.Keys(g.cluster.staleRoutes))
 }

@@ -18,34 +18,35 @@ const (
 	typeRaft = "raft"
 )
 
-// share is what one data grid holds of a collection, in memory.
-type share struct {
+// gridCollection is the part of a collection that one data grid holds in memory.
+type gridCollection struct {
 	collection
 	cluster *Cluster
 	pod     *pod
-	// shards are the ids of its own shards, by partition.
+	// shards holds the ids of this data grid's shards, by partition.
 	shards map[uint32][]uint64
-	// copies: it may exchange objects with other data grids. joined: it has received objects from
-	// them, or was the first.
+	// copies means that the data grid may replicate objects to and from others. joined means that it has received
+	// objects from them, or was the first.
 	copies, joined bool
 	objects        map[address]object
-	// ids are those of objects, by partition.
+	// ids holds the sorted ids of the objects, by partition.
 	ids map[uint32]sortedIDs
-	// unsent holds the objects that changed here or in another data grid since it last copied to that
-	// one. It lacks those to which it has to copy everything.
-	unsent map[*share]map[address]bool
-	// began is when it started; from then on it copies at a fixed interval. copying means that a
-	// copy is scheduled.
+	// unsent holds, for each peer, the objects that changed on either side since this data grid last replicated to that
+	// peer. A peer that is missing from the map needs all objects.
+	unsent map[*gridCollection]map[address]bool
+	// began is when the data grid started. From then on it replicates at a fixed interval. copying means that the next
+	// replication is scheduled.
 	began   time.Time
 	copying bool
-	// folders holds the folders of its partitions on a volume, or nil if it has no volume.
+	// folders holds the folder of each partition on the volume. It is nil if the data grid has no volume.
 	folders map[uint32]*folder
-	// modules are those that its shards have compiled. dead are the routes that stay without theirs.
+	// modules holds the WebAssembly modules that the shards have compiled. dead holds the routes whose module failed to
+	// load.
 	modules map[loadedModule]bool
 	dead    []deadRoute
 }
 
-// member is a node of the data grid that holds a collection.
+// member identifies a data grid, by its node id, as a member of a collection's replication group.
 type member struct {
 	collection string
 	node       uint64
@@ -53,7 +54,7 @@ type member struct {
 
 // startGrid starts a data grid from a pod's environment variables.
 func (c *Cluster) startGrid(p *pod) {
-	p.old = c.volumes() == OldRelease || c.volumes() == OldDataGrid
+	p.old = c.volumes() == OldPlatformRelease || c.volumes() == OldDataGrid
 	var collections []collection
 	if err := json.Unmarshal([]byte(p.set.spec.env("ODGM_COLLECTION")), &collections); err != nil {
 		return // it has none
@@ -74,8 +75,8 @@ func (c *Cluster) startGrid(p *pod) {
 	}
 	shard := uint64(1)
 	for _, one := range collections {
-		s := &share{collection: one, cluster: c, pod: p, shards: map[uint32][]uint64{}, objects: map[address]object{},
-			ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: platform.time}
+		s := &gridCollection{collection: one, cluster: c, pod: p, shards: map[uint32][]uint64{}, objects: map[address]object{},
+			ids: map[uint32]sortedIDs{}, unsent: map[*gridCollection]map[address]bool{}, began: platform.time}
 		assignments := one.Assignments
 		if len(assignments) == 0 {
 			assignments = ownAssignments(one, members, &shard)
@@ -97,7 +98,7 @@ func (c *Cluster) startGrid(p *pod) {
 			s.copies, p.grid = false, append(p.grid, s)
 			continue
 		}
-		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *share) bool { return other.joined && s.meets(other) })
+		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *gridCollection) bool { return other.joined && s.meets(other) })
 		platform.grids[one.Name] = append(platform.grids[one.Name], s)
 		for _, each := range platform.grids[one.Name] {
 			if each == s || each.meets(s) {
@@ -123,13 +124,13 @@ func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardA
 	return list
 }
 
-func (s *share) copiesLike(other *share) bool {
+func (s *gridCollection) copiesLike(other *gridCollection) bool {
 	return s.copies && other.copies && s.ShardType == other.ShardType
 }
 
-// pairs reports whether two data grids exchange the objects of a partition. A shard mistakes
-// messages that carry its own id for messages that it sent itself.
-func (s *share) pairs(other *share, partition uint32) bool {
+// pairs reports whether two data grids replicate the objects of a partition to each other. Their shard ids must differ,
+// because a real shard mistakes messages that carry its own id for messages that it sent itself.
+func (s *gridCollection) pairs(other *gridCollection, partition uint32) bool {
 	if !s.copiesLike(other) {
 		return false
 	}
@@ -142,7 +143,7 @@ func (s *share) pairs(other *share, partition uint32) bool {
 }
 
 // meets reports whether two data grids exchange the objects of any partition.
-func (s *share) meets(other *share) bool {
+func (s *gridCollection) meets(other *gridCollection) bool {
 	if !s.copiesLike(other) {
 		return false // at once, because a class may run at a thousand sites
 	}
@@ -155,23 +156,23 @@ func (s *share) meets(other *share) bool {
 }
 
 // reaches reports whether the messages of a data grid get to another one.
-func (s *share) reaches(other *share) bool {
+func (s *gridCollection) reaches(other *gridCollection) bool {
 	return s.cluster == other.cluster || !s.cluster.unlinked() && !other.cluster.unlinked()
 }
 
 // partition picks a partition for an id whose caller names none.
-func (s *share) partition(id string) uint32 {
+func (s *gridCollection) partition(id string) uint32 {
 	hash := fnv.New32a()
 	hash.Write([]byte(id))
 	return hash.Sum32() % max(1, s.PartitionCount)
 }
 
-// copyLater schedules a data grid's next copy, if it has a peer.
-func (p *Platform) copyLater(s *share) {
-	if s.copying || !slices.ContainsFunc(p.grids[s.Name], func(other *share) bool { return other != s && s.meets(other) }) {
+// copyLater schedules the next replication from a data grid to its peers, if it has any.
+func (p *Platform) copyLater(s *gridCollection) {
+	if s.copying || !slices.ContainsFunc(p.grids[s.Name], func(other *gridCollection) bool { return other != s && s.meets(other) }) {
 		return
 	}
-	every := max(p.real(p.cfg.Delays.Copy), time.Microsecond)
+	every := max(p.real(p.cfg.Delays.Replication), time.Microsecond)
 	next := s.began.Add(p.time.Sub(s.began).Truncate(every) + every)
 	if earliest := p.now.Add(-maxRepeats * every); next.Before(earliest) {
 		next = earliest
@@ -180,8 +181,9 @@ func (p *Platform) copyLater(s *share) {
 	p.at(next, func() { p.copyOut(s) })
 }
 
-// copyOut exchanges what a data grid holds with the others of its collection.
-func (p *Platform) copyOut(s *share) {
+// copyOut replicates the objects of a data grid to its peers in the same collection, and schedules the next
+// replication.
+func (p *Platform) copyOut(s *gridCollection) {
 	s.copying = false
 	if s.pod.ended || !slices.Contains(p.grids[s.Name], s) {
 		return
@@ -205,9 +207,9 @@ func (p *Platform) copyOut(s *share) {
 	p.copyLater(s)
 }
 
-// settle gives two data grids the same state of an object. New objects are kept. If the states
-// differ, the older one wins one time in three, and always if it comes from a disk.
-func (p *Platform) settle(a, b *share, at address) {
+// settle gives two data grids the same state of an object. An object that only one of them has is copied. If their
+// states differ, the older state wins one time in three, and always if it was read from a disk.
+func (p *Platform) settle(a, b *gridCollection, at address) {
 	if !a.pairs(b, at.partition) {
 		return
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The simulator runs only the first container of a pod. A second one is the guard of a volume, which runs whenever the
-// first one does. An init container can keep the pod from starting, and can add the spool of a restore to the volume.
+// This file simulates a volume's guard and init container. The simulator runs only the first container of a pod. It
+// treats a second container as the guard, which runs whenever the first one does. An init container can keep the pod
+// from starting, and can add the objects that a restore has spooled to the volume.
 
 // initContainer is the part of an init container that the simulator uses.
 type initContainer struct {
@@ -26,15 +27,18 @@ func (i initContainer) isRoot() bool {
 
 // refusesInit reports whether a policy refuses a pod for its init container.
 func (c *Cluster) refusesInit(s *podSpec) bool {
-	return slices.ContainsFunc(s.InitContainers, func(i initContainer) bool { return c.volumes() == NoInit || c.volumes() == NoRoot && i.isRoot() })
+	return slices.ContainsFunc(s.InitContainers, func(i initContainer) bool {
+		return c.volumes() == RejectInitContainers || c.volumes() == RejectRootInitContainers && i.isRoot()
+	})
 }
 
 // initFails reports whether the image of a pod's init container has a fault.
 func (c *Cluster) initFails(s *podSpec) bool {
-	return len(s.InitContainers) > 0 && c.images(s.InitContainers[0].Image).Waiting != ""
+	return len(s.InitContainers) > 0 && c.images(s.InitContainers[0].Image).WaitingReason != ""
 }
 
-// showGuard adds the other containers to the status of a pod. state is that of the first one.
+// showGuard adds the guard's and the init container's statuses to the status of a pod. state is the state of the pod's
+// first container, which the guard shares.
 func (c *Cluster) showGuard(p *pod, status, state tree) {
 	for _, side := range p.set.spec.Containers[1:] {
 		status["containerStatuses"] = append(status["containerStatuses"].([]tree), tree{"name": side.Name, "ready": !p.started.IsZero(), "state": state})
@@ -42,12 +46,12 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 	if p.waiting == initializing {
 		first := p.set.spec.InitContainers[0]
 		image := c.images(first.Image)
-		status["initContainerStatuses"] = []tree{{"name": first.Name, "state": tree{"waiting": tree{"reason": image.Waiting, "message": image.Message}}}}
+		status["initContainerStatuses"] = []tree{{"name": first.Name, "state": tree{"waiting": tree{"reason": image.WaitingReason, "message": image.Message}}}}
 	}
 }
 
-// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
-func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
+// GuardReport returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
+func (g Process) GuardReport() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
 		if v := g.pod.claim; v != nil {
 			volumeID, disk.Published = v.volumeID(), v.ledger
@@ -80,7 +84,7 @@ func (g Process) GuardIsOutdated() bool {
 	return strings.HasSuffix(containers[len(containers)-1].Image, ":outdated")
 }
 
-// SetLedger replaces what the guard reports about publications.
+// SetLedger replaces the volume's ledger, the file in which the guard lists the publications that the volume has.
 func (g Process) SetLedger(text string) error {
 	return g.do(func() error {
 		if g.pod.claim == nil {
@@ -91,9 +95,10 @@ func (g Process) SetLedger(text string) error {
 	})
 }
 
-// Note returns the guard's file about changes. If there is one, written is the number of the data grid's last write.
-func (g Process) Note() (text string, written uint64) {
-	_ = g.do(func() error { // SetNote reports that the process has ended
+// ChangeCheckpoint returns the file in which the guard records the sequence numbers up to which it has sent the
+// volume's changes to the leader. If that file exists, written is the sequence number of the data grid's last write.
+func (g Process) ChangeCheckpoint() (text string, written uint64) {
+	_ = g.do(func() error { // SetEpochNote reports that the process has ended
 		if g.pod.claim != nil && g.pod.claim.note != "" {
 			text = g.pod.claim.note
 			for _, s := range g.pod.grid {
@@ -105,8 +110,9 @@ func (g Process) Note() (text string, written uint64) {
 	return text, written
 }
 
-// SetNote replaces that file.
-func (g Process) SetNote(text string) error {
+// SetChangeCheckpoint replaces the file in which the guard records the sequence numbers up to which it has sent the
+// volume's changes to the leader.
+func (g Process) SetEpochNote(text string) error {
 	return g.do(func() error {
 		if g.pod.claim == nil {
 			return ErrEnded
@@ -116,16 +122,16 @@ func (g Process) SetNote(text string) error {
 	})
 }
 
-// LastWrite returns the highest Record.Write of a shard.
+// LastWrite returns the highest Record.Sequence of a shard.
 func (h Shard) LastWrite() (last uint64, _ error) {
-	err := h.do(func(s *share) error {
+	err := h.do(func(s *gridCollection) error {
 		last = s.lastWrite(func(at address) bool { return at.partition == h.partition })
 		return nil
 	})
 	return last, err
 }
 
-func (s *share) lastWrite(counts func(address) bool) (last uint64) {
+func (s *gridCollection) lastWrite(counts func(address) bool) (last uint64) {
 	for at, o := range s.objects {
 		if counts(at) {
 			last = max(last, o.last)
@@ -134,18 +140,19 @@ func (s *share) lastWrite(counts func(address) bool) (last uint64) {
 	return last
 }
 
-// Record is what a guard would find of an id in the files. Write grows with each change.
+// Record is an object as a guard would read it from the data grid's files. Sequence is the number of the object's last
+// write, and grows with each change.
 type Record struct {
 	Contents
-	ID      string
-	Deleted bool
-	Version int
-	Write   uint64
+	ID       string
+	Deleted  bool
+	Version  int
+	Sequence uint64
 }
 
-// Records returns some records from an id on, or none at the end.
+// Records returns a page of records, in id order, starting at the id first. An empty page means that there are no more.
 func (h Shard) Records(first string) (page []Record, _ error) {
-	err := h.do(func(s *share) error {
+	err := h.do(func(s *gridCollection) error {
 		for id := range s.ids[h.partition].from(first) {
 			o := s.objects[address{h.partition, id}]
 			if page = append(page, Record{o.Contents, id, o.deleted, o.writes, o.last}); len(page) == defaultPage {
@@ -157,9 +164,10 @@ func (h Shard) Records(first string) (page []Record, _ error) {
 	return page, err
 }
 
-// Spool keeps records beside the shard's folder, until a pod with the right init container starts.
+// Spool stores records beside the shard's folder. They are added to the shard when a pod starts whose init container
+// has the argument "unspool".
 func (h Shard) Spool(records []Record) error {
-	return h.do(func(s *share) error {
+	return h.do(func(s *gridCollection) error {
 		f := s.folders[h.partition]
 		if f == nil {
 			return notFound("the shard has no folder")
@@ -169,8 +177,9 @@ func (h Shard) Spool(records []Record) error {
 	})
 }
 
-// unspool does the work of that init container, if the pod has it.
-func (c *Cluster) unspool(s *share, partition uint32) {
+// unspool adds the spooled records of a partition to its shard, if the pod has an init container with the argument
+// "unspool".
+func (c *Cluster) unspool(s *gridCollection, partition uint32) {
 	if inits := s.pod.set.spec.InitContainers; len(inits) == 0 || !slices.Contains(inits[0].Args, "unspool") {
 		return
 	}

@@ -30,7 +30,7 @@ func newLab(t *testing.T, cfg Config) *lab {
 func (l *lab) wait(d time.Duration) { l.time = l.time.Add(d) }
 
 func (l *lab) cluster(name string) *Cluster {
-	return l.Join(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" },
+	return l.AddCluster(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" },
 		func(secret string) bool { return secret == l.missing }, func() bool { return false })
 }
 
@@ -106,7 +106,7 @@ func (l *lab) wantLost(want Losses) {
 // patch changes an object through Kubernetes as kubectl apply --server-side does.
 func (l *lab) patch(c *Cluster, plural, name, body string) {
 	l.t.Helper()
-	_, err := c.API(Request{Verb: "patch", Kind: plural, Name: name, ContentType: patchApply, Manager: "test", Force: true, Body: []byte(body)})
+	_, err := c.HandleAPIRequest(Request{Verb: "patch", Kind: plural, Name: name, ContentType: patchApply, FieldManager: "test", Force: true, Body: []byte(body)})
 	if err != nil {
 		l.t.Fatalf("patch %s %s: %v", plural, name, err)
 	}
@@ -120,7 +120,7 @@ func (l *lab) setImage(c *Cluster, name, image string) {
 
 func (l *lab) remove(c *Cluster, plural, name string, grace int) {
 	l.t.Helper()
-	if _, err := c.API(Request{Verb: "delete", Kind: plural, Name: name, Grace: grace}); err != nil {
+	if _, err := c.HandleAPIRequest(Request{Verb: "delete", Kind: plural, Name: name, GracePeriodSeconds: grace}); err != nil {
 		l.t.Fatalf("delete %s %s: %v", plural, name, err)
 	}
 }
@@ -145,7 +145,7 @@ type shownPod struct {
 
 func (l *lab) pods(c *Cluster, app string) []shownPod {
 	l.t.Helper()
-	result, err := c.API(Request{Verb: "list", Kind: "pods", Selector: "app=" + app})
+	result, err := c.HandleAPIRequest(Request{Verb: "list", Kind: "pods", Selector: "app=" + app})
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// maxBlock is the most ids that adding one has to move.
+// maxBlock is the maximum number of ids in a block, and so limits how many ids an insertion has to move.
 const maxBlock = 1024
 
 // sortedIDs are the ids of a partition in order. They are kept in blocks, so that neither a write

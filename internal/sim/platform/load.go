@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Load gives a platform without clusters the state that Save encoded. The platform continues as if
-// it had never stopped: no pod restarts, and what was due meanwhile happens. Its clusters have no
-// faults until they Join.
+// Load restores the state that Save encoded into a platform that has no clusters yet. The platform continues as if it
+// had never stopped: no pod restarts, and the events that became due meanwhile run. The loaded clusters have no faults
+// until AddCluster is called for them.
 func (p *Platform) Load(data []byte) error {
 	var all saved
 	if err := json.Unmarshal(data, &all); err != nil {
@@ -22,7 +22,7 @@ func (p *Platform) Load(data []byte) error {
 		return fmt.Errorf("it has format %d, and this release reads format %d", all.Format, savedFormat)
 	}
 	for name := range all.Clusters {
-		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" }, func(string) bool { return false }, func() bool { return false })
+		p.AddCluster(name, func(string) Image { return Image{} }, func() VolumeFault { return "" }, func(string) bool { return false }, func() bool { return false })
 	}
 	p.enter()
 	defer p.mu.Unlock()
@@ -40,7 +40,7 @@ func (p *Platform) Load(data []byte) error {
 		}
 	}
 	for _, shares := range p.grids {
-		slices.SortFunc(shares, func(a, b *share) int {
+		slices.SortFunc(shares, func(a, b *gridCollection) int {
 			return cmp.Or(a.began.Compare(b.began), cmp.Compare(a.pod.number, b.pod.number))
 		})
 		for _, s := range shares {
@@ -52,17 +52,17 @@ func (p *Platform) Load(data []byte) error {
 
 func (c *Cluster) loadCluster(all savedCluster, objects stores) error {
 	var errs []error
-	maps.Copy(c.blind, all.Blind)
+	maps.Copy(c.staleRoutes, all.Blind)
 	maps.Copy(c.rotations, all.Rotations)
 	for _, one := range all.Runtimes {
 		r := &classRuntime{
-			resource: one.load(classRuntimes), unit: one.Unit, deleted: one.Deleted, looked: one.Looked,
+			resource: one.load(classRuntimes), unit: one.Unit, deleted: one.Deleted, lastReconcile: one.Looked,
 			phase: one.Phase, observed: one.Observed, available: one.Available, functions: one.Functions,
 		}
 		errs = append(errs, r.read(r.body))
 		c.runtimes[r.name] = r
 		if !one.Look.IsZero() {
-			c.lookAt(r, one.Look)
+			c.scheduleReconcile(r, one.Look)
 		}
 	}
 	for _, one := range all.Deployments {
@@ -113,7 +113,7 @@ func (c *Cluster) loadPod(one savedPod, objects stores) (err error) {
 		started: one.Started, answers: one.Answers, ready: one.Ready, deleted: one.Deleted, ends: one.Ends,
 		orphan: one.Orphan, early: one.Early, old: one.Old, forced: one.Forced, log: one.Log, lastLog: one.LastLog,
 	}
-	// A Deployment that is gone leaves only its name.
+	// If the pod's Deployment was deleted, use a placeholder that has only its name.
 	owner := cmp.Or(c.deployments[one.Deployment], &deployment{resource: resource{kind: deployments, name: one.Deployment}})
 	if p.set = owner.sets[one.Set.Hash]; p.set == nil || p.set.uid != one.Set.UID {
 		if p.set, err = loadSet(one.Set, owner); err != nil {
@@ -133,7 +133,8 @@ func (c *Cluster) loadPod(one savedPod, objects stores) (err error) {
 	return c.resumeLoader(p, one.Steps)
 }
 
-// resumeLoader lets a data grid go on opening its shards. It repeats the step that it was at.
+// resumeLoader lets a loaded data grid continue to open its shards and load their modules. It repeats the step that was
+// in progress.
 func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
 	if len(steps) == 0 {
 		return nil
@@ -151,9 +152,9 @@ func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
 }
 
 func (c *Cluster) loadShare(p *pod, one savedShare, objects stores) error {
-	s := &share{
+	s := &gridCollection{
 		collection: one.Collection, cluster: c, pod: p, shards: one.Shards, copies: one.Copies, joined: one.Joined,
-		objects: map[address]object{}, ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: one.Began, dead: one.Dead,
+		objects: map[address]object{}, ids: map[uint32]sortedIDs{}, unsent: map[*gridCollection]map[address]bool{}, began: one.Began, dead: one.Dead,
 	}
 	if one.Modules != nil {
 		s.modules = map[loadedModule]bool{}
@@ -185,7 +186,8 @@ func (c *Cluster) loadShare(p *pod, one savedShare, objects stores) error {
 	return err
 }
 
-// load returns the objects of a data grid or a folder. place picks the partition of a plainObject.
+// load returns the saved objects of a data grid or a folder. place picks the partition for an object that was saved
+// without one (a plainObject).
 func (s stores) load(from savedObjects, place func(id string) uint32) (map[address]object, error) {
 	objects := map[address]object{}
 	for id, o := range from.Objects {
@@ -216,7 +218,7 @@ func (c *Cluster) resume(p *pod) {
 	case !p.deleted.IsZero():
 		platform.at(p.ends, func() { c.podEnded(p) })
 	case p.started.IsZero():
-		platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
+		platform.in(platform.cfg.Delays.ContainerStart, func() { c.startContainer(p) })
 	case !c.isAvailable(p):
 		platform.at(p.ready.Add(platform.real(time.Duration(owner.spec.MinReadySeconds)*time.Second)), func() { c.roll(owner) })
 	}

@@ -28,7 +28,7 @@ func (c *Cluster) Log(pod string, previous bool) ([]string, error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
 	switch p := c.pods[pod]; {
-	case c.volumes() == OldRole:
+	case c.volumes() == NoClaimOrLogAccess:
 		return nil, forbidden("get", "pods/log")
 	case p == nil || p.ended:
 		return nil, absent(pods, pod)

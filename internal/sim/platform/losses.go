@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Losses are what clients of a class have lost.
+// Losses counts the data of a class that the simulated platform has lost.
 type Losses struct {
-	// Objects that no data grid holds any more.
+	// Objects counts the objects that no data grid holds any more.
 	Objects int `json:"objects"`
-	// Writes that were acknowledged and then lost with a data grid.
+	// Writes counts the writes that were acknowledged and then lost with a data grid.
 	Writes int `json:"writes"`
 	// Reverted counts objects that went back to an older state, because two data grids held
 	// different states when they began to exchange objects.
@@ -47,8 +47,8 @@ func (p *Platform) AllLost() map[string]Losses {
 	return maps.Clone(p.lost)
 }
 
-// Ended returns the most recent data grids that stopped while they held objects.
-func (p *Platform) Ended() []EndedGrid {
+// EndedGrids returns the most recent data grids that stopped while they held objects.
+func (p *Platform) EndedGrids() []EndedGrid {
 	p.enter()
 	defer p.mu.Unlock()
 	return append([]EndedGrid{}, p.ended...)
@@ -59,7 +59,7 @@ func (c *Cluster) endGrid(ending *pod) {
 	p := c.platform
 	for _, s := range ending.grid {
 		c.closeDisk(s)
-		rest := slices.DeleteFunc(slices.Clone(p.grids[s.Name]), func(other *share) bool { return other == s })
+		rest := slices.DeleteFunc(slices.Clone(p.grids[s.Name]), func(other *gridCollection) bool { return other == s })
 		p.grids[s.Name] = rest
 		if len(rest) == 0 {
 			delete(p.grids, s.Name)
@@ -84,11 +84,11 @@ func (c *Cluster) endGrid(ending *pod) {
 			p.ended = append(p.ended, ended)
 			p.ended = p.ended[max(0, len(p.ended)-keptEnded):]
 		}
-		// If a cluster had two data grids and the stopped one was a peer, the gateway keeps
-		// querying it.
+		// Reproduce a bug of the real gateway: if the cluster had two data grids for the class, and the stopped one ran
+		// as a Zenoh peer, the gateway keeps querying the stopped one.
 		wasPeer := ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && !ending.set.spec.isIsolated()
-		if !ending.early && wasPeer && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
-			c.blind[s.Name] = true
+		if !ending.early && wasPeer && slices.ContainsFunc(rest, func(other *gridCollection) bool { return other.cluster == c }) {
+			c.staleRoutes[s.Name] = true
 		}
 	}
 	if ending.gridEnded != nil {
@@ -97,9 +97,9 @@ func (c *Cluster) endGrid(ending *pod) {
 	ending.grid, ending.gridEnded = nil, nil
 }
 
-// lostWith counts the objects and writes that are lost with a state of an object if only rest
-// remains.
-func lostWith(state object, at address, rest []*share) (objects, writes int) {
+// lostWith counts the objects (0 or 1) and the writes that are lost when a data grid with this state of an object
+// stops. rest holds the remaining data grids.
+func lostWith(state object, at address, rest []*gridCollection) (objects, writes int) {
 	var best object
 	for _, other := range rest {
 		if theirs, held := other.objects[at]; held && theirs.last > best.last {

@@ -10,27 +10,27 @@ import (
 	"time"
 )
 
-// A data grid with modules opens its shards one after the other. Each shard downloads and compiles
-// every module, and tries once for each route. A failure costs one line in the log, and that route stays
+// This file simulates how a data grid loads WebAssembly modules. It opens its shards one after the other. Each shard
+// downloads and compiles every module, with one attempt for each route. A failure is only logged, and that route stays
 // without its module.
 
 // moduleScheme begins the URL of a route whose function runs inside the data grid.
 const moduleScheme = "wasm://"
 
-// ModuleStart is how a WebAssembly component begins. Data grids load no core modules.
-const ModuleStart = "\x00asm\x0d\x00\x01\x00"
+// ComponentHeader is the first bytes of a WebAssembly component. Data grids load only components, and no core modules.
+const ComponentHeader = "\x00asm\x0d\x00\x01\x00"
 
 // loader opens the shards of one process of a data grid.
 type loader struct {
 	pod *pod
-	// steps are still to be done. since is when the first of them began.
+	// steps holds the remaining steps. since is when the first of them began.
 	steps []loadStep
 	since time.Time
 }
 
 // loadStep loads the module of a route into a shard. A step without a route opens the shard.
 type loadStep struct {
-	share     *share
+	share     *gridCollection
 	partition uint32
 	shard     uint64
 	route     route
@@ -42,14 +42,14 @@ type loadedModule struct {
 	url   string
 }
 
-// deadRoute names a route whose try in a shard has failed.
+// deadRoute names a route whose module a shard has failed to load.
 type deadRoute struct {
 	Shard   uint64
 	Binding string
 }
 
-// Download is a module that a data grid waits for. The model does no I/O, so whoever takes a
-// Download fetches its URL and calls Cluster.Downloaded.
+// Download is a module that a data grid waits for. This package does no I/O, so the caller of NextDownload fetches the
+// URL and then calls Cluster.FinishDownload.
 type Download struct {
 	URL    string
 	loader *loader
@@ -117,13 +117,13 @@ func (c *Cluster) NextDownload() (d Download, found bool) {
 	return d, true
 }
 
-// Downloaded ends a download with the first bytes of the module, or with the data grid's words for
-// a failure.
-func (c *Cluster) Downloaded(d Download, start []byte, failure string) {
+// FinishDownload reports the result of a download: the first bytes of the module in start, or the data grid's error
+// message in failure.
+func (c *Cluster) FinishDownload(d Download, start []byte, failure string) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
 	l := d.loader
-	if failure == "" && !bytes.HasPrefix(start, []byte(ModuleStart)) {
+	if failure == "" && !bytes.HasPrefix(start, []byte(ComponentHeader)) {
 		failure = "failed to parse WebAssembly module"
 	}
 	switch {
@@ -137,8 +137,8 @@ func (c *Cluster) Downloaded(d Download, start []byte, failure string) {
 	}
 }
 
-// compile finishes the first step after the time to compile. That time counts from when the
-// download was due, so that it does not matter how soon somebody took it.
+// compile finishes the loader's current step after the compile delay. The delay counts from when the download was due,
+// so that it does not matter how late the caller fetched the module.
 func (c *Cluster) compile(l *loader) {
 	p, step := c.platform, l.steps[0]
 	l.since = l.since.Add(p.real(p.cfg.Delays.Compile))
@@ -168,8 +168,8 @@ func (c *Cluster) logFailure(step loadStep, cause string) {
 		"fn_id", step.route.binding, "url", step.route.module, "error", cause)
 }
 
-// trace logs a line as the data grid does, with colours. fields are names and values in turn. Of
-// the filter in ODGM_LOG, only a level at its start counts.
+// trace logs a line in the real data grid's format, with ANSI colours. fields holds alternating names and values. Of
+// the log filter in ODGM_LOG, trace honours only a level at its start.
 func (c *Cluster) trace(p *pod, level, target, message string, fields ...string) {
 	switch filter, _, _ := strings.Cut(strings.ToLower(p.set.spec.env("ODGM_LOG")), ","); {
 	case filter == "off", filter == "error", filter == "warn" && level != "WARN":
@@ -185,7 +185,7 @@ func (c *Cluster) trace(p *pod, level, target, message string, fields ...string)
 
 // lacksModule reports whether a route leads to a module that the shard of a partition has not
 // loaded. The data grid then fails the call with "WASM module not loaded for fn_id=BINDING".
-func (s *share) lacksModule(partition uint32, r route) bool {
+func (s *gridCollection) lacksModule(partition uint32, r route) bool {
 	shards := s.shards[partition]
 	return r.module != "" && (len(shards) == 0 || !s.modules[loadedModule{shards[0], r.module}] || slices.Contains(s.dead, deadRoute{shards[0], r.binding}))
 }

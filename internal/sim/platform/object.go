@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// Limits on what data grids hold, across all clusters. They have room for the benchmark of 30 shops with a year of sales.
-// entryCost is what an entry takes beyond its key and its value.
+// These constants limit what the data grids of all clusters hold together. The limits are high enough for the benchmark
+// of 30 shops with a year of sales. entryCost is the bytes that an entry takes beyond its key and its value.
 const (
 	maxObjects = 4_000_000
 	maxBytes   = 2 << 30
 	entryCost  = 48
 )
 
-// maxID is the length of the longest id, and of the longest key in a call for single keys.
+// maxID is the maximum length of an object id. It also limits an entry's key in GetValue and BatchSetValues.
 const maxID = 160
 
 // address is where an object lives in a collection. The same id in another partition is another
@@ -24,30 +24,31 @@ type address struct {
 	id        string
 }
 
-// Entry is a value of an object. Type is the number of the platform's ValType.
+// Entry is a named value of an object. Type is a value of the platform's protobuf enum ValType.
 type Entry struct {
 	Key  string
 	Data []byte
 	Type uint32 `json:",omitempty"`
 }
 
-// Contents are what an object holds. States and callers share them, so nobody may change them.
+// Contents is what an object holds. Stored objects and callers share its slices, so nobody may modify them.
 type Contents struct {
 	// Entries of a stored object are sorted by key.
 	Entries []Entry `json:",omitempty"`
-	// Triggers is an encoded ObjectEvent, which may be empty, or nil. They never fire.
+	// Triggers is the platform's protobuf message ObjectEvent, encoded. It may be empty, and is nil if the object has
+	// none. The simulator never fires triggers.
 	Triggers []byte `json:",omitzero"`
 }
 
 // object is one state of an object.
 type object struct {
 	Contents
-	// writes is its version, and last is the number of the write that led to this state.
+	// writes is the object's version. last is the platform-wide sequence number of the write that led to this state.
 	writes int
 	last   uint64
-	// deleted hides it for good. Later writes succeed and leave it set.
+	// deleted hides the object permanently. Later writes succeed, but leave it set.
 	deleted bool
-	// fromDisk: it was read at startup and has not been exchanged since.
+	// fromDisk means that this state was read from a volume at startup, and has not been replicated since.
 	fromDisk bool
 }
 
@@ -102,7 +103,7 @@ func normalize(raw string) (name string, valid bool) {
 	return string(lower), true
 }
 
-// normalID returns an id as every call but a method's reads it.
+// normalID validates and lower-cases an object id, as the data grid does for every call except a method call.
 func normalID(raw string) (string, error) {
 	id, valid := normalize(raw)
 	switch {
@@ -116,7 +117,7 @@ func normalID(raw string) (string, error) {
 	return id, nil
 }
 
-// normalKey returns a key as the calls for single keys read it.
+// normalKey validates and lower-cases an entry's key, as the data grid does in GetValue and BatchSetValues.
 func normalKey(raw string) (string, error) {
 	key, valid := normalize(raw)
 	switch {
@@ -130,9 +131,9 @@ func normalKey(raw string) (string, error) {
 	return key, nil
 }
 
-// write stores a state in a data grid. With Raft, all replicas get it at once; otherwise they get
-// it with the next copy.
-func (p *Platform) write(s *share, at address, state object) error {
+// write stores a new state of an object in a data grid. With the shard type raft, all replicas get it at once.
+// Otherwise they get it with the next periodic replication, if any.
+func (p *Platform) write(s *gridCollection, at address, state object) error {
 	present, held := s.objects[at]
 	if grows := state.size() - present.size(); !held && p.objects >= maxObjects || grows > 0 && p.bytes+grows > maxBytes {
 		return &Refusal{http.StatusInsufficientStorage, "InsufficientStorage", "that is more than the simulated data grids hold"}
@@ -148,7 +149,7 @@ func (p *Platform) write(s *share, at address, state object) error {
 	return nil
 }
 
-func (p *Platform) store(s *share, at address, state object) {
+func (p *Platform) store(s *gridCollection, at address, state object) {
 	present, held := s.objects[at]
 	if !held {
 		p.objects++
@@ -166,7 +167,7 @@ func (p *Platform) store(s *share, at address, state object) {
 }
 
 // forget drops an object of a data grid that is ending.
-func (p *Platform) forget(s *share, at address) {
+func (p *Platform) forget(s *gridCollection, at address) {
 	p.objects--
 	p.bytes -= s.objects[at].size()
 	delete(s.objects, at)

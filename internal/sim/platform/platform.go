@@ -11,16 +11,16 @@ import (
 
 // Config describes a platform. The zero value matches measurements of the real platform.
 type Config struct {
-	// Second is the real duration of one platform second; default time.Second. All delays are in
+	// SecondLength is the real duration of one platform second; default time.Second. All delays are in
 	// platform time, so tests only need to shorten this.
-	Second time.Duration
-	Delays Delays
-	// FSMOff: CRMs run without OPRC_CRM_FEATURES_FSM. They then apply each class over and over, and
-	// no class gets past Progressing.
-	FSMOff bool
-	// Surplus: CRMs apply a new class twice. With two or more routes, every second class then
-	// starts with two data grids.
-	Surplus bool
+	SecondLength time.Duration
+	Delays       Delays
+	// DisableCRMStateMachine simulates CRMs that run without OPRC_CRM_FEATURES_FSM. They apply each class over and
+	// over, and no class gets past Progressing.
+	DisableCRMStateMachine bool
+	// ApplyTwice makes the CRMs apply a new class twice. Each apply orders the class's routes randomly, so about half
+	// of the classes with two or more routes then start with two data grids.
+	ApplyTwice bool
 	// Seed is the seed for random choices: the order of routes, and which of two states of an
 	// object wins.
 	Seed uint64
@@ -30,19 +30,19 @@ type Config struct {
 
 // Delays are how long things take, in platform time. 0 selects the measured value.
 type Delays struct {
-	// Look is the delay until a CRM sees a change; default 200ms. Again is its reconcile interval
-	// while work is in progress; default 5s.
-	Look, Again time.Duration
-	// Start is the time until the container of a new pod runs; default 1.5s.
-	Start time.Duration
-	// Grace is a pod's grace period, unless the pod or its deletion sets another; default 30s. Data
+	// FirstReconcile is the delay until a CRM reconciles a changed ClassRuntime; default 200ms. Requeue is the CRM's
+	// reconcile interval while work is in progress; default 5s.
+	FirstReconcile, Requeue time.Duration
+	// ContainerStart is the time until the container of a new pod runs; default 1.5s.
+	ContainerStart time.Duration
+	// GracePeriod is a pod's termination grace period, unless the pod or its deletion sets another; default 30s. Data
 	// grids use all of it.
-	Grace time.Duration
+	GracePeriod time.Duration
 	// Endpoints is the delay until the callers of a function learn that its pods have changed;
 	// default 500ms.
 	Endpoints time.Duration
-	// Copy is the interval at which a data grid copies new writes to the others; default 5s.
-	Copy time.Duration
+	// Replication is the interval at which a data grid copies new writes to the others; default 5s.
+	Replication time.Duration
 	// Compile is how long each shard takes to compile a module; default 5s. A debug build of the
 	// data grid takes 40 to 125s.
 	Compile time.Duration
@@ -51,14 +51,14 @@ type Delays struct {
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
 	d := c.Delays
-	if min(c.Second, d.Look, d.Again, d.Start, d.Grace, d.Endpoints, d.Copy, d.Compile) < 0 {
+	if min(c.SecondLength, d.FirstReconcile, d.Requeue, d.ContainerStart, d.GracePeriod, d.Endpoints, d.Replication, d.Compile) < 0 {
 		return errors.New("the length of a second and delays must not be negative")
 	}
 	return nil
 }
 
 func (c Config) withDefaults() Config {
-	c.Second = cmp.Or(c.Second, time.Second)
+	c.SecondLength = cmp.Or(c.SecondLength, time.Second)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -67,8 +67,8 @@ func (c Config) withDefaults() Config {
 		value    *time.Duration
 		measured time.Duration
 	}{
-		{&d.Look, 200 * time.Millisecond}, {&d.Again, 5 * time.Second}, {&d.Start, 1500 * time.Millisecond},
-		{&d.Grace, 30 * time.Second}, {&d.Endpoints, 500 * time.Millisecond}, {&d.Copy, 5 * time.Second},
+		{&d.FirstReconcile, 200 * time.Millisecond}, {&d.Requeue, 5 * time.Second}, {&d.ContainerStart, 1500 * time.Millisecond},
+		{&d.GracePeriod, 30 * time.Second}, {&d.Endpoints, 500 * time.Millisecond}, {&d.Replication, 5 * time.Second},
 		{&d.Compile, 5 * time.Second},
 	} {
 		if *delay.value == 0 {
@@ -94,15 +94,17 @@ type Platform struct {
 	number   uint64
 	rng      *rand.Rand
 	clusters map[string]*Cluster
-	// grids holds the shares of running data grids by collection, oldest first.
-	grids map[string][]*share
-	// members are the nodes that ever held a raft collection.
+	// grids holds, for each collection, its parts in the running data grids, oldest first.
+	grids map[string][]*gridCollection
+	// members holds every data grid that has ever joined a collection with the shard type raft. Such a member can't
+	// rejoin.
 	members map[member]bool
 	lost    map[string]Losses
 	ended   []EndedGrid
-	// objects and bytes are what the running data grids hold.
+	// objects and bytes are the number and the size of the objects that the running data grids hold.
 	objects, bytes int
-	// alarm runs the next event while there are watchers.
+	// alarm is the timer for the next scheduled event. It runs only while watchers, the number of open watches, is
+	// above 0.
 	alarm    *time.Timer
 	watchers int
 }
@@ -115,7 +117,7 @@ func New(cfg Config) *Platform {
 	cfg = cfg.withDefaults()
 	return &Platform{
 		cfg: cfg, time: cfg.Now(), rng: rand.New(rand.NewPCG(cfg.Seed, 0x6669656c64)),
-		clusters: map[string]*Cluster{}, grids: map[string][]*share{}, members: map[member]bool{}, lost: map[string]Losses{},
+		clusters: map[string]*Cluster{}, grids: map[string][]*gridCollection{}, members: map[member]bool{}, lost: map[string]Losses{},
 	}
 }
 
@@ -134,15 +136,15 @@ func (p *Platform) enter() {
 	p.setAlarm()
 }
 
-// Settle runs all events that are due.
-func (p *Platform) Settle() {
+// RunDueEvents runs all events that are due.
+func (p *Platform) RunDueEvents() {
 	p.enter()
 	p.mu.Unlock()
 }
 
 // real converts a duration from platform time to clock time.
 func (p *Platform) real(d time.Duration) time.Duration {
-	return time.Duration(float64(d) / float64(time.Second) * float64(p.cfg.Second))
+	return time.Duration(float64(d) / float64(time.Second) * float64(p.cfg.SecondLength))
 }
 
 // in schedules do after a delay in platform time.

@@ -16,7 +16,7 @@ type pod struct {
 	// image is the image of its container. waiting and message explain why the container is not
 	// running.
 	image, waiting, message string
-	// secrets is what its container read when it started, see Answer.Secrets.
+	// secrets names the Secrets that the container read when it started. See FunctionResponse.Secrets.
 	secrets string
 	// restarts counts how often the container has exited; crashed is the reason for the last exit.
 	restarts int
@@ -28,22 +28,23 @@ type pod struct {
 	// zero until it is deleted.
 	deleted, ends time.Time
 	ended         bool
-	// evicted: it has ended, and Kubernetes keeps it in phase Failed.
+	// evicted means that the pod was evicted. It has ended, and Kubernetes keeps it in phase Failed.
 	evicted bool
-	// orphan: its ReplicaSet was deleted without it.
+	// orphan means that the pod's ReplicaSet was deleted, and left the pod running.
 	orphan bool
-	// grid is what a data grid's pod holds, while it runs.
-	grid []*share
-	// gridEnded is closed and dropped when the data grid ends. The first Process creates it.
+	// grid holds the collections of a data grid's pod, while its container runs.
+	grid []*gridCollection
+	// gridEnded is closed and set to nil when the data grid stops. The first call to Cluster.Process creates it.
 	gridEnded chan struct{}
-	// loader opens its shards, if it has modules.
+	// loader opens the data grid's shards, if the data grid has WebAssembly modules.
 	loader *loader
-	// early: the class was not available yet when the pod was told to stop.
+	// early means that the pod's class was not available yet when the pod was told to stop.
 	early bool
-	// claim is the volume that it was given. old marks a data grid without disk support.
+	// claim is the volume that the pod was given, or nil. old marks a data grid of a release without disk support.
 	claim *claim
 	old   bool
-	// forced: it was deleted without grace, so its volume counts as free while it still runs.
+	// forced means that the pod was deleted with a grace period of 0, so its volume counts as free while the pod still
+	// runs.
 	forced bool
 	// log is the log of its current container, and lastLog the log of the previous one.
 	log, lastLog []string
@@ -52,7 +53,7 @@ type pod struct {
 // crashLoop is the waiting reason of a container that has exited before.
 const crashLoop = "CrashLoopBackOff"
 
-// Reasons that are about pods, not containers, see Image.Waiting.
+// These waiting reasons concern a whole pod, not a container. See Image.WaitingReason.
 const (
 	unschedulable = "Unschedulable"
 	failedCreate  = "FailedCreate"
@@ -110,17 +111,17 @@ func (c *Cluster) startPod(set *replicaSet) {
 	owner.failure = ""
 	image := c.images(set.spec.Containers[0].Image)
 	if group := set.spec.SecurityContext.FSGroup; group != nil && c.volumes() == OpenShift {
-		image.Waiting, image.Message = failedCreate, fmt.Sprintf("unable to validate against any security context constraint: %d is not an allowed group", *group)
+		image.WaitingReason, image.Message = failedCreate, fmt.Sprintf("unable to validate against any security context constraint: %d is not an allowed group", *group)
 	}
 	if c.refusesInit(&set.spec) {
-		image.Waiting, image.Message = failedCreate, "a policy refuses the init container"
+		image.WaitingReason, image.Message = failedCreate, "a policy refuses the init container"
 	}
-	if cpu := set.spec.Containers[0].Resources.Limits.CPU; cpu != "" && c.volumes() == NoCPULimit {
-		image.Waiting, image.Message = failedCreate, "exceeded quota: small, requested: limits.cpu="+cpu+", used: limits.cpu=0, limited: limits.cpu=0"
+	if cpu := set.spec.Containers[0].Resources.Limits.CPU; cpu != "" && c.volumes() == RejectCPULimits {
+		image.WaitingReason, image.Message = failedCreate, "exceeded quota: small, requested: limits.cpu="+cpu+", used: limits.cpu=0, limited: limits.cpu=0"
 	}
-	if image.Waiting == failedCreate {
+	if image.WaitingReason == failedCreate {
 		owner.failure = image.Message
-		platform.at(platform.again(platform.cfg.Delays.Again), func() {
+		platform.at(platform.again(platform.cfg.Delays.Requeue), func() {
 			if owner.failure != "" {
 				c.roll(owner)
 			}
@@ -137,7 +138,7 @@ func (c *Cluster) startPod(set *replicaSet) {
 	c.pods[name], owner.pods[name] = p, p
 	c.touch(&p.resource)
 	index(c.callable, text(p.labels(), "app"), name, p)
-	platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	platform.in(platform.cfg.Delays.ContainerStart, func() { c.startContainer(p) })
 	c.schedule(p)
 }
 
@@ -151,25 +152,25 @@ func (c *Cluster) startContainer(p *pod) {
 	c.touch(&p.resource)
 	if why := c.schedule(p); why != "" {
 		p.waiting, p.message = unschedulable, "0/1 nodes are available: "+why
-		platform.at(platform.again(platform.cfg.Delays.Start), func() { c.startContainer(p) })
+		platform.at(platform.again(platform.cfg.Delays.ContainerStart), func() { c.startContainer(p) })
 		return
 	}
 	c.log(p, "simulated container of %s starts", p.image)
 	image = c.withSecrets(image, &p.set.spec)
 	if c.initFails(&p.set.spec) {
-		image.Waiting, image.Message = initializing, ""
+		image.WaitingReason, image.Message = initializing, ""
 	}
-	if image.Waiting != "" {
-		p.waiting, p.message = image.Waiting, image.Message
+	if image.WaitingReason != "" {
+		p.waiting, p.message = image.WaitingReason, image.Message
 		if p.waiting == crashLoop {
 			c.crash(p, "Error")
 		}
-		platform.at(platform.again(platform.cfg.Delays.Again), func() { c.startContainer(p) })
+		platform.at(platform.again(platform.cfg.Delays.Requeue), func() { c.startContainer(p) })
 		return
 	}
 	p.waiting, p.message = "", ""
 	p.started, p.secrets = platform.time, c.readSecrets(&p.set.spec)
-	p.answers = platform.time.Add(platform.real(image.Boot))
+	p.answers = platform.time.Add(platform.real(image.BootTime))
 	p.ready = p.started
 	if p.set.spec.Containers[0].ReadinessProbe != nil {
 		p.ready = p.answers
@@ -193,7 +194,7 @@ func (c *Cluster) startContainer(p *pod) {
 func (c *Cluster) endPod(p *pod, grace time.Duration) {
 	platform := c.platform
 	if grace < 0 {
-		grace = platform.cfg.Delays.Grace
+		grace = platform.cfg.Delays.GracePeriod
 		if own := p.set.spec.TerminationGracePeriodSeconds; own != nil {
 			grace = time.Duration(*own) * time.Second
 		}
@@ -240,7 +241,7 @@ func (c *Cluster) podEnded(p *pod) {
 	c.touch(&p.resource)
 	c.endGrid(p)
 	c.collect(p.claim)
-	// Callers keep trying it for a while.
+	// Callers keep sending requests to the ended pod until its endpoint is removed.
 	c.platform.in(c.platform.cfg.Delays.Endpoints, func() {
 		if !p.evicted {
 			delete(c.pods, p.name)
@@ -267,8 +268,8 @@ func (c *Cluster) answering(service string) *pod {
 		return nil
 	}
 	slices.SortFunc(known, func(a, b *pod) int { return cmp.Compare(a.number, b.number) })
-	c.turn++
-	if p := known[c.turn%len(known)]; p.isUp(now) {
+	c.roundRobin++
+	if p := known[c.roundRobin%len(known)]; p.isUp(now) {
 		return p
 	}
 	return nil
@@ -298,7 +299,7 @@ func (c *Cluster) restartContainer(p *pod, reason string) {
 	c.touch(&p.resource)
 	p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
 	p.waiting, p.message = crashLoop, "back-off restarting failed container"
-	c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	c.platform.in(c.platform.cfg.Delays.ContainerStart, func() { c.startContainer(p) })
 }
 
 // EvictGrid evicts the pod of a unit's data grid, as a kubelet does when memory or disk runs short.

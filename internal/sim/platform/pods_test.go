@@ -17,12 +17,12 @@ func TestPodsSayWhyTheyWait(t *testing.T) {
 	} {
 		l := newLab(t, Config{})
 		c := l.cluster("a")
-		l.images["v1"] = Image{Waiting: reason, Message: "why"}
+		l.images["v1"] = Image{WaitingReason: reason, Message: "why"}
 		if _, err := c.Deploy(unit("u", "v1")); err != nil {
 			t.Fatal(err)
 		}
 		l.wait(time.Minute)
-		result, err := c.API(Request{Verb: "list", Kind: tt.kind, Selector: "app=u"})
+		result, err := c.HandleAPIRequest(Request{Verb: "list", Kind: tt.kind, Selector: "app=u"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestRollbackRestartsTheProgressDeadline(t *testing.T) {
 	l := newLab(t, Config{})
 	c := l.cluster("a")
 	late := func() bool {
-		result, err := c.API(Request{Verb: "list", Kind: "deployments"})
+		result, err := c.HandleAPIRequest(Request{Verb: "list", Kind: "deployments"})
 		shown, marshalErr := json.Marshal(result.Body)
 		if err != nil || marshalErr != nil {
 			t.Fatal(err, marshalErr)
@@ -51,7 +51,7 @@ func TestRollbackRestartsTheProgressDeadline(t *testing.T) {
 	l.setImage(c, "u", "v2")
 	l.wait(time.Hour)
 
-	l.images["v1"] = Image{Waiting: "ImagePullBackOff"}
+	l.images["v1"] = Image{WaitingReason: "ImagePullBackOff"}
 	l.setImage(c, "u", "v1")
 	if l.wait(time.Minute); late() {
 		t.Error("the rollback is late after a minute")
@@ -63,17 +63,17 @@ func TestRollbackRestartsTheProgressDeadline(t *testing.T) {
 
 // TestLongAbsence: catching up on periodic work is bounded.
 func TestLongAbsence(t *testing.T) {
-	l := newLab(t, Config{FSMOff: true})
+	l := newLab(t, Config{DisableCRMStateMachine: true})
 	c := l.cluster("a")
-	l.images["v1"] = Image{Waiting: "ImagePullBackOff"}
+	l.images["v1"] = Image{WaitingReason: "ImagePullBackOff"}
 	if _, err := c.Deploy(unit("u", "v1")); err != nil {
 		t.Fatal(err)
 	}
 	l.wait(time.Minute)
-	l.Settle()
+	l.RunDueEvents()
 	before := l.number
 	l.wait(1000 * 24 * time.Hour)
-	l.Settle()
+	l.RunDueEvents()
 	if got := l.number - before; got > 100*maxRepeats {
 		t.Errorf("got %d events and changes after 1000 days, want few", got)
 	}

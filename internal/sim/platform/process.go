@@ -9,9 +9,10 @@ import (
 // ErrEnded is the error of every call to a Process that has ended.
 var ErrEnded = errors.New("the data grid has ended")
 
-// Process is one run of a data grid's container, as a connection to its port reaches it.
+// Process is one run of a data grid's container. Like a connection to the container's port, it stops working when the
+// container restarts.
 type Process struct {
-	// Unit is the class that its pod belongs to.
+	// Unit is the name of the unit that the data grid's pod belongs to.
 	Unit string
 	// Ended is closed once the platform has noticed the end of the process.
 	Ended <-chan struct{}
@@ -48,7 +49,7 @@ func (g Process) do(fn func() error) error {
 }
 
 // open returns what the process holds of a collection, or nil unless the partition is open there.
-func (g Process) open(collection string, partition uint32) *share {
+func (g Process) open(collection string, partition uint32) *gridCollection {
 	for _, s := range g.pod.grid {
 		if s.Name == collection && len(s.shards[partition]) > 0 {
 			return s
@@ -83,8 +84,8 @@ func (g Process) Stats() (counts []ShardCount, err error) {
 	return counts, err
 }
 
-// ReportsPipeline reports whether the data grid has the capability event_pipeline_v2.
-func (g Process) ReportsPipeline() (reports bool, err error) {
+// HasEventPipeline reports whether the data grid has the capability event_pipeline_v2.
+func (g Process) HasEventPipeline() (reports bool, err error) {
 	err = g.do(func() error {
 		reports = !g.pod.old && g.pod.set.spec.env("ODGM_EVENT_PIPELINE_ENABLED") == "true"
 		return nil

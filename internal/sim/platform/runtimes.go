@@ -19,15 +19,15 @@ type classRuntime struct {
 	// deleted is when its deletion was requested, or zero.
 	deleted time.Time
 
-	// look is when the CRM reconciles it next. Zero means on its next change.
-	look time.Time
+	// nextReconcile is when the CRM next reconciles the ClassRuntime. Zero means only after its next change.
+	nextReconcile time.Time
 	// phase and observed (a generation) are the results of the CRM's last reconcile.
 	phase    string
 	observed uint64
-	// available: the CRM has reported it as available, which it never retracts.
-	available bool
-	functions []FunctionStatus
-	looked    time.Time
+	// available means that the CRM has reported the class as available. The CRM never retracts that.
+	available     bool
+	functions     []FunctionStatus
+	lastReconcile time.Time
 }
 
 // runtimeSpec is the part of a ClassRuntime's spec that the simulated CRM uses.
@@ -68,7 +68,7 @@ type routeSpec struct {
 // create creates the ClassRuntime of a unit.
 func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	spec := specOf(name, unit)
-	if spec.ODGM != nil && c.volumes() == OldRelease {
+	if spec.ODGM != nil && c.volumes() == OldPlatformRelease {
 		spec.ODGM.ZenohMode = nil
 	}
 	labels := tree{idLabel: name}
@@ -155,17 +155,17 @@ func (c *Cluster) removeRuntime(r *classRuntime) {
 
 // notice schedules a reconcile of a changed class.
 func (c *Cluster) notice(r *classRuntime) {
-	c.lookAt(r, c.platform.time.Add(c.platform.real(c.platform.cfg.Delays.Look)))
+	c.scheduleReconcile(r, c.platform.time.Add(c.platform.real(c.platform.cfg.Delays.FirstReconcile)))
 }
 
-func (c *Cluster) lookAt(r *classRuntime, due time.Time) {
-	if !r.look.IsZero() && !due.Before(r.look) {
+func (c *Cluster) scheduleReconcile(r *classRuntime, due time.Time) {
+	if !r.nextReconcile.IsZero() && !due.Before(r.nextReconcile) {
 		return
 	}
-	r.look = due
+	r.nextReconcile = due
 	c.platform.at(due, func() {
-		if c.runtimes[r.name] == r && r.look.Equal(due) {
-			r.look = time.Time{}
+		if c.runtimes[r.name] == r && r.nextReconcile.Equal(due) {
+			r.nextReconcile = time.Time{}
 			c.reconcile(r)
 		}
 	})
@@ -188,20 +188,20 @@ func (c *Cluster) reconcile(r *classRuntime) {
 		c.removeRuntime(r)
 		return
 	}
-	again := func() { c.lookAt(r, p.again(p.cfg.Delays.Again)) }
+	again := func() { c.scheduleReconcile(r, p.again(p.cfg.Delays.Requeue)) }
 	phase, apply := c.evaluate(r)
 	if apply {
-		first := r.phase == "" && p.cfg.Surplus
-		err := c.carryOut(r)
+		first := r.phase == "" && p.cfg.ApplyTwice
+		err := c.applyWorkloads(r)
 		if err == nil && first {
-			err = c.carryOut(r)
+			err = c.applyWorkloads(r)
 		}
 		if err != nil {
 			again() // the reported state of the class does not change
 			return
 		}
 	}
-	r.phase, r.observed, r.looked = phase, r.generation, p.time
+	r.phase, r.observed, r.lastReconcile = phase, r.generation, p.time
 	r.available = r.available || phase == phaseAvailable
 	r.functions = c.functionStatus(r)
 	c.touch(&r.resource)
@@ -214,12 +214,12 @@ func (c *Cluster) reconcile(r *classRuntime) {
 func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	children := c.children(r)
 	switch {
-	case c.platform.cfg.FSMOff:
+	case c.platform.cfg.DisableCRMStateMachine:
 		return phaseProgressing, true
 	case r.observed != 0 && r.observed != r.generation:
 		return phaseApplying, true
 	case len(children) == 0:
-		// It is applied once, and not again while in progress.
+		// A class without Deployments is applied once, and not again while that is in progress.
 		return phaseApplying, r.phase != phaseApplying && r.phase != phaseProgressing
 	}
 	phase = phaseAvailable
@@ -250,7 +250,7 @@ func (c *Cluster) functionStatus(r *classRuntime) []FunctionStatus {
 			FunctionKey: f.FunctionKey, Service: service, Port: 80, PredictedURL: serviceURL(service, c.name), Template: r.spec.SelectedTemplate,
 		}
 		status.Template = cmp.Or(status.Template, "dev")
-		if !c.platform.cfg.FSMOff {
+		if !c.platform.cfg.DisableCRMStateMachine {
 			d := c.deployments[service]
 			status.Ready = new(d != nil && d.available(c) > 0)
 		}

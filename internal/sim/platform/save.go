@@ -8,29 +8,31 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// savedFormat numbers the layout of the types below. A new member needs no new number.
+// savedFormat is the version of the JSON layout of the types below. Adding a field needs no new version.
 const savedFormat = 1
 
-// saved is a platform as Save encodes it. It holds no scheduled events, because they follow from
-// the objects: see Load.
+// saved is a platform as Save encodes it. It holds no scheduled events, because Load derives them from the state of the
+// resources.
 type saved struct {
-	Format   int
-	Time     time.Time
+	Format int
+	Time   time.Time
+	// Number is the counter that orders resource versions and writes.
 	Number   uint64
 	Clusters map[string]savedCluster
 	Members  []savedMember
 	Lost     map[string]Losses
 	Ended    []EndedGrid
-	// Stores hold the objects of data grids and folders. They are apart from the rest, so that Save
-	// can encode them while calls go on.
+	// Stores holds the objects of all data grids and folders. They are kept apart from the rest, so that Save can
+	// encode them without holding the platform's lock.
 	Stores stores `json:",omitempty"`
 }
 
 // savedObjects are the objects of a data grid or a folder.
 type savedObjects struct {
-	// Store is an index into Stores, plus 1.
+	// Store is the index of the objects in saved.Stores, plus 1. 0 means none.
 	Store int
-	// Objects is what releases saved whose objects had neither entries nor a partition.
+	// Objects holds the objects of a file in the older format, in which objects had neither entries nor a partition. It
+	// is only read.
 	Objects map[string]plainObject `json:",omitempty"`
 }
 
@@ -44,8 +46,9 @@ type savedCluster struct {
 	Deployments []savedDeployment
 	Claims      []savedClaim
 	Pods        []savedPod
-	Blind       map[string]bool
-	Rotations   map[string]int
+	// Blind holds the classes that the gateway can't reach until it is restarted.
+	Blind     map[string]bool
+	Rotations map[string]int
 }
 
 type savedResource struct {
@@ -58,7 +61,9 @@ type savedResource struct {
 
 type savedRuntime struct {
 	savedResource
-	Unit                  model.DeploymentUnit
+	Unit model.DeploymentUnit
+	// Deleted is when the deletion was requested. Look is the time of the CRM's next reconcile, and Looked is the time
+	// of its last one.
 	Deleted, Look, Looked time.Time
 	Phase                 string
 	Observed              uint64
@@ -81,11 +86,15 @@ type savedSet struct {
 
 type savedClaim struct {
 	savedResource
+	// Replaced counts how often the claim's disk was replaced.
 	Replaced int `json:",omitzero"`
 	Deleted  time.Time
 	Folders  map[string]savedFolder
-	Ledger   string `json:",omitempty"`
-	Note     string `json:",omitempty"`
+	// Ledger is the file in which the guard lists the publications that the volume has.
+	Ledger string `json:",omitempty"`
+	// Note is the file in which the guard records the sequence numbers up to which it has sent the volume's changes to
+	// the leader.
+	Note string `json:",omitempty"`
 }
 
 type savedFolder struct {
@@ -97,16 +106,21 @@ type savedFolder struct {
 type savedPod struct {
 	savedResource
 	// Set is repeated here, because a pod may outlive its ReplicaSet and its Deployment.
-	Set                                    savedSet
-	Deployment, Claim, Secrets             string
-	Number                                 uint64
-	Image, Waiting, Message, Crashed       string
-	Restarts                               int
+	Set                              savedSet
+	Deployment, Claim, Secrets       string
+	Number                           uint64
+	Image, Waiting, Message, Crashed string
+	Restarts                         int
+	// Started, Answers and Ready are when the container started, finished booting and became ready. Deleted is when the
+	// pod was told to stop, and Ends is when it will have stopped.
 	Started, Answers, Ready, Deleted, Ends time.Time
-	Orphan, Early, Old, Forced             bool
-	Log, LastLog                           []string
-	Grid                                   []savedShare
-	// Steps are what its loader has still to do.
+	// Orphan means that the pod's ReplicaSet is gone. Early means that the pod was told to stop before its class was
+	// available. Old marks a data grid without disk support. Forced means that the pod was deleted with a grace period
+	// of 0.
+	Orphan, Early, Old, Forced bool
+	Log, LastLog               []string
+	Grid                       []savedShare
+	// Steps holds the remaining steps of opening the data grid's shards and loading their modules.
 	Steps []savedStep
 }
 
@@ -119,8 +133,10 @@ type savedStep struct {
 }
 
 type savedShare struct {
-	Collection     collection
-	Shards         map[uint32][]uint64
+	Collection collection
+	Shards     map[uint32][]uint64
+	// Copies means that the data grid may replicate objects. Joined means that it has received objects from its peers,
+	// or was the first.
 	Copies, Joined bool
 	savedObjects
 	Began time.Time
@@ -128,7 +144,8 @@ type savedShare struct {
 	Folders map[uint32]string
 	// Modules holds the URLs that each shard has compiled. It is nil for a class without modules.
 	Modules map[uint64][]string
-	Dead    []deadRoute `json:",omitempty"`
+	// Dead holds the routes whose WebAssembly module failed to load.
+	Dead []deadRoute `json:",omitempty"`
 }
 
 type savedObject struct {
@@ -166,7 +183,8 @@ func (p *Platform) Save() ([]byte, error) {
 	return slices.Concat(rest[:len(rest)-len("}")], []byte(`,"Stores":`), encoded, []byte("}")), err
 }
 
-// saveRest encodes everything but the objects, whose states it only collects.
+// saveRest encodes everything but the objects. It only copies those into objects, for the caller to encode without the
+// lock.
 func (p *Platform) saveRest(objects *stores) ([]byte, error) {
 	p.enter()
 	defer p.mu.Unlock()
@@ -181,10 +199,10 @@ func (p *Platform) saveRest(objects *stores) ([]byte, error) {
 }
 
 func (c *Cluster) save(objects *stores) savedCluster {
-	all := savedCluster{Blind: c.blind, Rotations: c.rotations}
+	all := savedCluster{Blind: c.staleRoutes, Rotations: c.rotations}
 	for _, r := range c.runtimes {
 		all.Runtimes = append(all.Runtimes, savedRuntime{
-			savedResource: r.save(), Unit: r.unit, Deleted: r.deleted, Look: r.look, Looked: r.looked,
+			savedResource: r.save(), Unit: r.unit, Deleted: r.deleted, Look: r.nextReconcile, Looked: r.lastReconcile,
 			Phase: r.phase, Observed: r.observed, Available: r.available, Functions: r.functions,
 		})
 	}
@@ -254,7 +272,7 @@ func savePod(p *pod, objects *stores) savedPod {
 	return one
 }
 
-// stores are the Stores of a saved platform.
+// stores holds the saved objects, with one list for each collection of a data grid and for each folder.
 type stores [][]savedObject
 
 func (s *stores) add(objects map[address]object) savedObjects {

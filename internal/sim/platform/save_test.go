@@ -75,10 +75,10 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 	next := l.restart()
 	if diff := cmp.Diff(next.Platform, l.Platform, cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty(),
 		cmpopts.IgnoreFields(Platform{}, "cfg", "mu", "due", "scheduled", "rng"),
-		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "missing", "unlinked", "turn"),
+		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "missing", "unlinked", "roundRobin"),
 		cmpopts.IgnoreFields(pod{}, "loader"),                // it has finished
 		cmpopts.IgnoreFields(deployment{}, "hash", "hashed"), // computed on demand
-		cmpopts.IgnoreFields(share{}, "unsent"),
+		cmpopts.IgnoreFields(gridCollection{}, "unsent"),
 		cmpopts.SortSlices(func(a, b route) bool { return a.binding < b.binding }),
 	); diff != "" {
 		t.Errorf("(-loaded +saved):\n%s", diff)

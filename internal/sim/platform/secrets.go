@@ -22,16 +22,16 @@ func (s *podSpec) secrets() (names []string) {
 // it pulls the image first, and ignores a missing pull secret that the image does not need.
 func (c *Cluster) withSecrets(image Image, spec *podSpec) Image {
 	if image.Private && !slices.ContainsFunc(spec.ImagePullSecrets, func(s struct{ Name string }) bool { return !c.missing(s.Name) }) {
-		return Image{Waiting: "ImagePullBackOff", Message: fmt.Sprintf("Back-off pulling image %q: pull access denied", spec.Containers[0].Image)}
+		return Image{WaitingReason: "ImagePullBackOff", Message: fmt.Sprintf("Back-off pulling image %q: pull access denied", spec.Containers[0].Image)}
 	}
 	names := spec.secrets()
-	if i := slices.IndexFunc(names, c.missing); i >= 0 && (image.Waiting == "" || image.Waiting == crashLoop) {
-		return Image{Waiting: "CreateContainerConfigError", Message: fmt.Sprintf("secret %q not found", names[i])}
+	if i := slices.IndexFunc(names, c.missing); i >= 0 && (image.WaitingReason == "" || image.WaitingReason == crashLoop) {
+		return Image{WaitingReason: "CreateContainerConfigError", Message: fmt.Sprintf("secret %q not found", names[i])}
 	}
 	return image
 }
 
-// readSecrets returns Answer.Secrets for a container that starts now.
+// readSecrets returns the value of FunctionResponse.Secrets for a container that starts now.
 func (c *Cluster) readSecrets(spec *podSpec) string {
 	names := spec.secrets()
 	for i, name := range names {

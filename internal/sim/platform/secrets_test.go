@@ -77,12 +77,12 @@ func TestManagersShareOnlyPullSecrets(t *testing.T) {
 	c := l.cluster("a")
 	l.deploy(c, unit("u", "v1"))
 	l.patch(c, "deployments", "u", secretsPatch(false, "db", "one"))
-	other := Request{Verb: "patch", Kind: "deployments", Name: "u", ContentType: patchApply, Manager: "other", Body: []byte(secretsPatch(false, "api", "two"))}
-	if _, err := c.API(other); err == nil || !strings.Contains(err.Error(), "envFrom") {
+	other := Request{Verb: "patch", Kind: "deployments", Name: "u", ContentType: patchApply, FieldManager: "other", Body: []byte(secretsPatch(false, "api", "two"))}
+	if _, err := c.HandleAPIRequest(other); err == nil || !strings.Contains(err.Error(), "envFrom") {
 		t.Errorf("got %v, want a conflict about envFrom", err)
 	}
 	other.Force = true
-	if _, err := c.API(other); err != nil {
+	if _, err := c.HandleAPIRequest(other); err != nil {
 		t.Fatal(err)
 	}
 	l.patch(c, "deployments", "u", `{"spec":{}}`)

@@ -26,9 +26,11 @@ func newServices() (services []*resource) {
 	return services
 }
 
-func (c *Cluster) serviceRuns(pod string) bool { return c.images(serviceImage(pod)).Waiting == "" }
+func (c *Cluster) serviceRuns(pod string) bool {
+	return c.images(serviceImage(pod)).WaitingReason == ""
+}
 
-// listServices returns those of the two pods that match a selector.
+// listServices returns the pods of the gateway and the router, if they match a selector.
 func (c *Cluster) listServices(s selector) (items []tree) {
 	for _, service := range c.services {
 		if !s.matches(service.labels()) {
@@ -53,7 +55,7 @@ func (c *Cluster) TouchServices() {
 	}
 }
 
-// RouterRuns reports whether the gateway can reach any data grid.
+// RouterRuns reports whether the router's pod runs. Without the router, the gateway can reach no data grid.
 func (c *Cluster) RouterRuns() bool {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

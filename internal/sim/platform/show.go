@@ -65,13 +65,13 @@ func (c *Cluster) showRuntime(r *classRuntime, shown, metadata tree) {
 	if r.phase == "" {
 		return
 	}
-	looked := stamp(r.looked)
+	looked := stamp(r.lastReconcile)
 	conditions := []tree{}
 	if r.available {
 		conditions = append(conditions, tree{"type": "Available", "status": "True", "reason": "Ready",
 			"message": "All readiness rules satisfied", "lastTransitionTime": looked})
 	}
-	// It stays, even next to Available.
+	// The real CRM keeps the Progressing condition true, even after the class has become Available.
 	conditions = append(conditions, tree{"type": "Progressing", "status": "True", "reason": "Progressing",
 		"message": "Waiting for readiness", "lastTransitionTime": looked})
 	shown["status"] = tree{
@@ -166,7 +166,7 @@ func (c *Cluster) showPod(p *pod, shown, metadata tree) {
 	}
 	if !p.deleted.IsZero() {
 		metadata["deletionTimestamp"] = stamp(p.ends)
-		metadata["deletionGracePeriodSeconds"] = int(float64(p.ends.Sub(p.deleted)) / float64(c.platform.cfg.Second))
+		metadata["deletionGracePeriodSeconds"] = int(float64(p.ends.Sub(p.deleted)) / float64(c.platform.cfg.SecondLength))
 	}
 	running, ready := !p.started.IsZero(), p.isReady(now)
 	state, phase, word := tree{"waiting": tree{"reason": p.waiting, "message": p.message}}, "Pending", "False"

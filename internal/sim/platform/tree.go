@@ -13,7 +13,7 @@ import (
 // are stored as maps by that key.
 type tree = map[string]any
 
-// listKeys holds the merge keys of those lists, by field name.
+// listKeys holds the merge key of each list that the API server merges by a key, by the list's field name.
 var listKeys = map[string]string{
 	"containers": "name", "initContainers": "name", "env": "name", "volumes": "name", "volumeMounts": "mountPath",
 	"ownerReferences": "uid", "imagePullSecrets": "name",
@@ -99,7 +99,7 @@ func decode(t any, into any) error {
 	return json.Unmarshal(encoded, into)
 }
 
-// at returns what is below a path of maps, or nil.
+// at returns the value at a path of keys in nested maps, or nil.
 func at(t any, path ...string) any {
 	for _, name := range path {
 		fields, _ := t.(tree)
@@ -108,7 +108,7 @@ func at(t any, path ...string) any {
 	return t
 }
 
-// text is at for strings.
+// text returns the string at a path of keys in nested maps, or "".
 func text(t any, path ...string) string {
 	value, _ := at(t, path...).(string)
 	return value
@@ -132,8 +132,8 @@ func clone(value any) any {
 	return value
 }
 
-// reuse replaces each part of a new tree that equals the same part of a stored one, so that both take its memory only
-// once. It reports whether the two trees are equal.
+// reuse saves memory by replacing each part of fresh with the corresponding part of stored, if the two are equal. It
+// reports whether the whole trees are equal.
 func reuse(fresh, stored tree) (isEqual bool) {
 	isEqual = len(fresh) == len(stored)
 	for name, value := range fresh {
@@ -177,7 +177,7 @@ func merge(target, patch tree, items bool) {
 	}
 }
 
-// owners are the fields that each manager has applied.
+// owners holds the fields that each field manager has set with a server-side apply.
 type owners map[string]tree
 
 // apply is a server-side apply: the manager's fields become those of config. Fields that it applied

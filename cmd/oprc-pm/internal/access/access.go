@@ -51,7 +51,7 @@ To recover tokens from a backup, restore it before you run this command.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		p.OwnNode(cmd)
-		return p.issueToken(cmd.Context(), "access init", client.Resource("access", "tokens"), map[string]any{"name": name, "role": model.RoleAdmin, "first": true})
+		return p.issueToken(cmd.Context(), "access init", client.APIPath("access", "tokens"), map[string]any{"name": name, "role": model.RoleAdmin, "first": true})
 	}
 	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&name, "name", name, "display name of the token")
@@ -72,7 +72,7 @@ rights than your own. With --project the role applies only in that project.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.Project}, &g); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.APIPath("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.Project}, &g); err != nil {
 			return fmt.Errorf("access grant: %w", err)
 		}
 		p.Printf("%s is %s%s\n", g.Subject(), g.Role, where(g))
@@ -92,8 +92,8 @@ the change is in effect on all nodes. To revoke the token itself, use token revo
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("access", "grants", g.ID()), nil, nil); err != nil {
-			if client.NotFound(err) {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.APIPath("access", "grants", g.ID()), nil, nil); err != nil {
+			if client.IsNotFound(err) {
 				return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("access revoke: %s is not %s%s", g.Subject(), g.Role, where(g)))
 			}
 			return fmt.Errorf("access revoke: %w", err)
@@ -131,7 +131,7 @@ func (p commands) accessListCommand() *cobra.Command {
 		Example: `  oprc-pm access list
   oprc-pm access list -o json`,
 	}
-	return cli.ListCommand(p.Env, cmd, client.Resource("access", "grants"), []string{"WHO", "ROLE", "AGE", "BY"}, p.grantRow)
+	return cli.ListCommand(p.Env, cmd, client.APIPath("access", "grants"), []string{"WHO", "ROLE", "AGE", "BY"}, p.grantRow)
 }
 
 func (p commands) grantRow(g cli.Grant) []string {

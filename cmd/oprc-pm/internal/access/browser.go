@@ -30,7 +30,7 @@ func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 	if err != nil {
 		return tokens, fmt.Errorf("wait for the browser: %w", err)
 	}
-	attempt := issuers.NewAttempt("http://" + listener.Addr().String() + callbackPath)
+	attempt := issuers.NewLoginAttempt("http://" + listener.Addr().String() + callbackPath)
 	type result struct {
 		tokens issuers.Tokens
 		err    error
@@ -51,7 +51,7 @@ func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 		if refused := query.Get("error"); refused != "" {
 			got.err = fmt.Errorf("the issuer says %.100q: %.300s", refused, query.Get("error_description"))
 		} else {
-			got.tokens, got.err = flow.Finish(r.Context(), attempt, query.Get("state"), query.Get("code"))
+			got.tokens, got.err = flow.ExchangeCode(r.Context(), attempt, query.Get("state"), query.Get("code"))
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		text := "You are signed in. You can close this page."
@@ -76,7 +76,7 @@ func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 			err = fmt.Errorf("wait for the browser: %w", ended)
 		}
 	}()
-	address := flow.URL(attempt)
+	address := flow.AuthCodeURL(attempt)
 	p.Errorf("Sign in at\n  %s\n", address)
 	p.openBrowser(ctx, address)
 	select {

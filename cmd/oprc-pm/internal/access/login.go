@@ -60,7 +60,7 @@ func (p commands) login(ctx context.Context, o loginOptions) error {
 	if p.KeptErr != nil {
 		return p.KeptErr // fail before the user signs in for nothing
 	}
-	path := client.Resource("login")
+	path := client.APIPath("login")
 	var doors []model.SignInIssuer
 	if err := p.Ask(ctx, http.MethodGet, path, nil, &doors); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (p commands) signIn(ctx context.Context, door model.SignInIssuer, device bo
 	if !device {
 		return p.browserLogin(ctx, flow)
 	}
-	return flow.Device(ctx, func(url, code string) {
+	return flow.SignInWithDeviceCode(ctx, func(url, code string) {
 		p.Errorf("Open %s in any browser, and enter or confirm the code %s\n", url, code)
 	})
 }
@@ -211,7 +211,7 @@ func (p commands) logoutCommand() *cobra.Command {
 		}
 		// Use the login's token, whatever other token is configured.
 		p.TokenFile, p.Shown = "", here.Token
-		failed := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("login"), nil, nil)
+		failed := p.Ask(cmd.Context(), http.MethodDelete, client.APIPath("login"), nil, nil)
 		err = p.KeepContexts(func(all *cli.Contexts) {
 			for name, c := range all.Contexts {
 				if c.Token == here.Token {

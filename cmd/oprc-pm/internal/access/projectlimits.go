@@ -52,7 +52,7 @@ func (p commands) setLimits(ctx context.Context, name string, f limitFlags) erro
 		return err
 	}
 	var projects []model.Project
-	if err := p.Ask(ctx, http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.APIPath("projects"), nil, &projects); err != nil {
 		return err
 	}
 	project := model.Project{Name: name}
@@ -66,7 +66,7 @@ func (p commands) setLimits(ctx context.Context, name string, f limitFlags) erro
 	if err := f.set(&limits); err != nil {
 		return err
 	}
-	return p.Ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
+	return p.Ask(ctx, http.MethodPut, client.APIPath("projects", name), map[string]any{"limits": limits}, nil)
 }
 
 // set changes the limits that were given.

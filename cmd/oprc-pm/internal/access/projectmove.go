@@ -29,7 +29,7 @@ because a package can depend only on packages in its own project or in shared.`,
 		if to == "" {
 			return cli.Usagef("--to must name a project")
 		}
-		path := client.Resource("projects", to, "packages")
+		path := client.APIPath("projects", to, "packages")
 		if dryRun {
 			path += "?dry_run=true"
 		}

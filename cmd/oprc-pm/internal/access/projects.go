@@ -39,7 +39,7 @@ packages of all projects can depend on its packages.`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("projects"), map[string]any{"name": args[0]}, nil); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.APIPath("projects"), map[string]any{"name": args[0]}, nil); err != nil {
 			return fmt.Errorf("project create: %w", err)
 		}
 		p.Printf("project/%s created\n", args[0])
@@ -55,7 +55,7 @@ func (p commands) projectListCommand() *cobra.Command {
 		Long:    `List the projects that you can read, with their usage. A limit is shown after a slash.`,
 		Example: `  oprc-pm project list`,
 	}
-	return cli.ListCommand(p.Env, cmd, client.Resource("projects"), []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}, p.projectRow)
+	return cli.ListCommand(p.Env, cmd, client.APIPath("projects"), []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}, p.projectRow)
 }
 
 // projectRow returns the table row of a project.
@@ -86,7 +86,7 @@ deployments, and revoke all other roles in it.`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("projects", args[0]), nil, nil); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.APIPath("projects", args[0]), nil, nil); err != nil {
 			return fmt.Errorf("project delete: %w", err)
 		}
 		p.Printf("project/%s deleted\n", args[0])

@@ -58,7 +58,7 @@ auth.grants_file, so that an installation has an admin from its first start.`,
 		if file != "" {
 			return p.writeGrants(file, args[0], strings.ToLower(role), lifetime)
 		}
-		return p.issueToken(cmd.Context(), "token create", client.Resource("access", "tokens"), map[string]any{
+		return p.issueToken(cmd.Context(), "token create", client.APIPath("access", "tokens"), map[string]any{
 			"name": args[0], "role": strings.ToLower(role), "ttl": lifetime.String(), "project": p.Project,
 		})
 	}
@@ -77,7 +77,7 @@ func (p commands) tokenListCommand() *cobra.Command {
 		Example: `  oprc-pm token list
   oprc-pm token list -o json`,
 	}
-	return cli.ListCommand(p.Env, cmd, client.Resource("access", "tokens"), []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}, p.tokenRow)
+	return cli.ListCommand(p.Env, cmd, client.APIPath("access", "tokens"), []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}, p.tokenRow)
 }
 
 func (p commands) tokenRow(t issuedToken) []string {
@@ -110,7 +110,7 @@ switch over. Another rotation revokes it at once.`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return p.issueToken(cmd.Context(), "token rotate", client.Resource("access", "tokens", tokenID(args[0]), "rotate"), nil)
+		return p.issueToken(cmd.Context(), "token rotate", client.APIPath("access", "tokens", tokenID(args[0]), "rotate"), nil)
 	}
 	return p.OwnerFlags(cmd)
 }
@@ -127,7 +127,7 @@ for reads with ?consistency=stale.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var t issuedToken
-		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("access", "tokens", tokenID(args[0])), nil, &t); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.APIPath("access", "tokens", tokenID(args[0])), nil, &t); err != nil {
 			return fmt.Errorf("token revoke: %w", err)
 		}
 		p.Printf("%s is revoked, with its roles in all projects\n", t.Principal)

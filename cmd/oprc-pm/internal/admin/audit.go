@@ -57,7 +57,7 @@ func (p commands) knownHeads(ctx context.Context, dir string) (heads []audit.Hea
 		return nil, err
 	}
 	var hashes []storage.AuditHash
-	if err := p.Ask(ctx, http.MethodGet, client.Resource("audit", "hashes"), nil, &hashes); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.APIPath("audit", "hashes"), nil, &hashes); err != nil {
 		return nil, err
 	}
 	for _, h := range hashes {
@@ -89,7 +89,7 @@ func (p commands) auditCheck(ctx context.Context, dir, output string, ask bool) 
 
 func (p commands) printAudit(r audit.Report) {
 	if f := r.Finding; f != nil {
-		p.Printf("%s:%d: %s: %s\n", f.File, f.Line, f.What, f.Text)
+		p.Printf("%s:%d: %s: %s\n", f.File, f.Line, f.Kind, f.Text)
 		return
 	}
 	p.Printf("%s in %s of node %s are as they were written: number %d to %d\n",

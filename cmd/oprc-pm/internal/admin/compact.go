@@ -65,7 +65,7 @@ func (p commands) compact(ctx context.Context, node string) error {
 		p.Servers = []string{server}
 	}
 	return p.WithClient(func(c *client.Client) error {
-		result, err := client.Answer[storage.Compaction](ctx, c, client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "compact"), Once: true})
+		result, err := client.DoAndDecode[storage.Compaction](ctx, c, client.Request{Method: http.MethodPost, Path: client.APIPath("cluster", "compact"), NoRetry: true})
 		if err != nil {
 			return fmt.Errorf("cluster compact: %w", err)
 		}

@@ -47,8 +47,8 @@ of a node on this machine (--data-dir).`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if o.span < 0 || o.span > diagnosis.MostProfiled {
-			return cli.Usagef("--for must be at most %v", diagnosis.MostProfiled)
+		if o.span < 0 || o.span > diagnosis.MaxProfileDuration {
+			return cli.Usagef("--for must be at most %v", diagnosis.MaxProfileDuration)
 		}
 		return p.WithClient(func(c *client.Client) error { return p.debug(cmd.Context(), c, o) })
 	}
@@ -69,7 +69,7 @@ func (p commands) debug(ctx context.Context, c *client.Client, o debugOptions) e
 		o.out = a.root + ".tar.gz"
 	}
 	if o.out != "-" {
-		if err := namedfile.Check(o.out); err != nil {
+		if err := namedfile.CheckWritable(o.out); err != nil {
 			return fmt.Errorf("write the archive: %w; name another file with --out, or - for standard output", err)
 		}
 	}
@@ -96,9 +96,9 @@ func (p commands) debug(ctx context.Context, c *client.Client, o debugOptions) e
 func (p commands) collectReports(ctx context.Context, c *client.Client, nodes []storage.Member, span time.Duration, a *debugArchive) (failed int) {
 	p.progress("observing %d nodes for %v", len(nodes), span)
 	request := func(id string) client.Request {
-		r := cli.AboutNode(client.Resource("cluster", "report"), id, url.Values{"seconds": {strconv.Itoa(int(span.Seconds()))}})
-		r.Wait = span + reportPatience
-		r.Once = true
+		r := cli.AboutNode(client.APIPath("cluster", "report"), id, url.Values{"seconds": {strconv.Itoa(int(span.Seconds()))}})
+		r.ExtraTimeout = span + reportPatience
+		r.NoRetry = true
 		return r
 	}
 	p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {

@@ -59,12 +59,12 @@ func (p commands) export(ctx context.Context, file, from string, projects bool) 
 		// A smaller export would make a later import --prune delete the rest.
 		p.Errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.Project)
 	}
-	if len(documents.Unfinished) > 0 {
+	if len(documents.UnfinishedRollouts) > 0 {
 		p.Errorf("warning: the rollout of %s is unfinished, so the export holds a version that not all clusters run; "+
-			"after an import, a deployment with a rollout policy or with objects pauses until rollout resume\n", model.NameList(documents.Unfinished))
+			"after an import, a deployment with a rollout policy or with objects pauses until rollout resume\n", model.NameList(documents.UnfinishedRollouts))
 	}
-	if len(documents.Publishing) > 0 {
-		p.Errorf("warning: the export lacks the publications of %s; in another control plane, publish their files again\n", model.NameList(documents.Publishing))
+	if len(documents.WithPublications) > 0 {
+		p.Errorf("warning: the export lacks the publications of %s; in another control plane, publish their files again\n", model.NameList(documents.WithPublications))
 	}
 	err = p.writeExport(file, h, documents)
 	return errors.Join(err, p.WarnOfModules(documents, nil), p.warnOfSites(documents), documents.Close())

@@ -45,7 +45,7 @@ type nodeKeys struct {
 
 func (p commands) clusterKeyring(ctx context.Context, output string) error {
 	return p.WithClient(func(c *client.Client) error {
-		members, err := client.Answer[[]storage.Member](ctx, c, client.Request{Method: http.MethodGet, Path: client.Resource(client.Members)})
+		members, err := client.DoAndDecode[[]storage.Member](ctx, c, client.Request{Method: http.MethodGet, Path: client.APIPath(client.Members)})
 		if err != nil {
 			return fmt.Errorf("cluster keyring: %w", err)
 		}

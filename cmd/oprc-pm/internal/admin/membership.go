@@ -46,7 +46,7 @@ The command exits with 1 if a node is unhealthy.`,
 
 func (p commands) clusterHealth(ctx context.Context, output string) error {
 	return p.WithClient(func(c *client.Client) error {
-		state, err := client.Answer[storage.ClusterState](ctx, c, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "health")})
+		state, err := client.DoAndDecode[storage.ClusterState](ctx, c, client.Request{Method: http.MethodGet, Path: client.APIPath("cluster", "health")})
 		if err != nil {
 			return fmt.Errorf("cluster health: %w", err)
 		}
@@ -153,7 +153,7 @@ func forceQuery(force bool) url.Values {
 // have succeeded, and a retry could apply it twice.
 func (p commands) administer(ctx context.Context, path []string, query url.Values, body map[string]any) error {
 	return p.WithClient(func(c *client.Client) (err error) {
-		request := client.Request{Method: http.MethodPost, Path: client.Resource(append([]string{"cluster"}, path...)...), Query: query, Once: true}
+		request := client.Request{Method: http.MethodPost, Path: client.APIPath(append([]string{"cluster"}, path...)...), Query: query, NoRetry: true}
 		if body != nil {
 			if request.Body, err = json.Marshal(body); err != nil {
 				return fmt.Errorf("encode request: %w", err)
@@ -195,7 +195,7 @@ func postToNodes[T any](ctx context.Context, p commands, verb, node string, body
 			own := maps.Clone(body) // the nodes are asked concurrently
 			own["node"] = id
 			text, _ := json.Marshal(own) // strings and truth values can't fail
-			return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", verb), Body: text, Once: true}
+			return client.Request{Method: http.MethodPost, Path: client.APIPath("cluster", verb), Body: text, NoRetry: true}
 		}
 		var failed error
 		p.AskNodes(ctx, c, nodes, request, func(m storage.Member, text []byte, err error) {

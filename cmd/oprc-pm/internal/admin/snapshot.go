@@ -73,7 +73,7 @@ func (p commands) snapshotSave(ctx context.Context, c *client.Client, file strin
 	if stale {
 		query.Set("consistency", "stale")
 	}
-	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot"), Query: query}, cli.SnapshotStall)
+	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.APIPath("cluster", "snapshot"), Query: query}, cli.SnapshotStall)
 	if err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
@@ -83,7 +83,7 @@ func (p commands) snapshotSave(ctx context.Context, c *client.Client, file strin
 		_, named, err := copyBackup(p.Out, source)
 		source.End()
 		if err == nil {
-			p.warnOfUnsavedModules(named.Named)
+			p.warnOfUnsavedModules(named.Referenced)
 		}
 		return err
 	}
@@ -106,7 +106,7 @@ func (p commands) snapshotSave(ctx context.Context, c *client.Client, file strin
 	if isRegular(file) {
 		return p.saveModulesOf(ctx, c, file, named)
 	}
-	p.warnOfUnsavedModules(named.Named)
+	p.warnOfUnsavedModules(named.Referenced)
 	return nil
 }
 
@@ -193,11 +193,11 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 		}
 		// The modules go first, so that restored units find them. A failure does not hold back the
 		// documents.
-		unrestored := p.restoreModulesOf(ctx, c, file, named.Named)
+		unrestored := p.restoreModulesOf(ctx, c, file, named.Referenced)
 		ctx, cancel := context.WithTimeout(ctx, restoreWait)
 		defer cancel()
 		response, err := c.Upload(ctx, client.Request{
-			Method: http.MethodPost, Path: client.Resource("cluster", "snapshot"), Query: forceQuery(force),
+			Method: http.MethodPost, Path: client.APIPath("cluster", "snapshot"), Query: forceQuery(force),
 		}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(file) })
 		if model.CodeOf(err) == model.CodeConflict && !force {
 			return fmt.Errorf("restore: %w (--force)", err)
@@ -275,7 +275,7 @@ func (p commands) snapshotInspect(file, output string) error {
 		return err
 	}
 	var absent []string
-	for _, id := range named.Named {
+	for _, id := range named.Referenced {
 		if _, _, err := findModule(moduleFoldersOf(file), id); err != nil {
 			p.Warn(file, fmt.Sprintf("module %s: %v", id, err))
 			absent = append(absent, id)
@@ -294,7 +294,7 @@ func (p commands) snapshotInspect(file, output string) error {
 	row("Content", h.ContentDigest)
 	row("Size", fmt.Sprintf("%d bytes, %d keys of %d bytes", size, h.Keys, h.Bytes))
 	row("Documents", documentsText(h.Documents))
-	if all := len(named.Named); all > 0 {
+	if all := len(named.Referenced); all > 0 {
 		row("Modules", fmt.Sprintf("%d of %d beside the file", all-len(absent), all))
 	}
 	if err := notWhole(file, named, absent); err != nil {
@@ -309,7 +309,7 @@ func (p commands) snapshotInspect(file, output string) error {
 }
 
 func (p commands) snapshotListCommand() *cobra.Command {
-	request := client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshots")}
+	request := client.Request{Method: http.MethodGet, Path: client.APIPath("cluster", "snapshots")}
 	return p.backupsCommand(request, &cobra.Command{
 		Use:   "list",
 		Short: "List the scheduled backups, the newest first",
@@ -321,7 +321,7 @@ func (p commands) snapshotListCommand() *cobra.Command {
 }
 
 func (p commands) snapshotRunCommand() *cobra.Command {
-	request := client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "snapshots", "run"), Wait: restoreWait, Once: true}
+	request := client.Request{Method: http.MethodPost, Path: client.APIPath("cluster", "snapshots", "run"), ExtraTimeout: restoreWait, NoRetry: true}
 	return p.backupsCommand(request, &cobra.Command{
 		Use:   "run",
 		Short: "Run the scheduled backup now",
@@ -338,7 +338,7 @@ func (p commands) backupsCommand(request client.Request, cmd *cobra.Command) *co
 	cmd.Args = cli.UsageArgs(cobra.NoArgs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return p.WithClient(func(c *client.Client) error {
-			list, err := client.Answer[[]model.StoredBackup](cmd.Context(), c, request)
+			list, err := client.DoAndDecode[[]model.StoredBackup](cmd.Context(), c, request)
 			if err != nil {
 				return fmt.Errorf("snapshots: %w", err)
 			}

@@ -31,7 +31,7 @@ func moduleFoldersOf(file string) []string {
 func foldersBeside(file string) []string {
 	folders := statebackup.ModuleFolders(filepath.Base(file))
 	for i := range folders {
-		folders[i] = namedfile.Beside(file, folders[i])
+		folders[i] = namedfile.Sibling(file, folders[i])
 	}
 	return folders
 }
@@ -40,13 +40,13 @@ func foldersBeside(file string) []string {
 // is an error only if it is needed, because a document may name a module on another server.
 func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named statebackup.Modules) error {
 	dir := moduleFoldersOf(file)[0]
-	folder, saved := modules.At(dir), 0
+	folder, saved := modules.NewFolder(dir), 0
 	defer p.EndWarnings()
 	// While a node is silent, each missing module would take a whole timeout. So after the first,
 	// only the node's own copies are asked for.
 	var silent error
 	var absent []string
-	for _, id := range named.Named {
+	for _, id := range named.Referenced {
 		if !folder.Has(id) {
 			module, err := c.OpenModule(ctx, id, silent != nil)
 			if refusal, ok := errors.AsType[*client.Error](err); ok && (refusal.Code == model.CodeNotFound || refusal.Code == model.CodeUnavailable) {
@@ -122,7 +122,7 @@ func (p commands) restoreModulesOf(ctx context.Context, c *client.Client, file s
 func findModule(folders []string, id string) (path string, size int64, err error) {
 	why := fmt.Errorf("it is neither in %s nor in %s", folders[0], folders[1])
 	for _, dir := range folders {
-		module, size, err := modules.At(dir).Open(id)
+		module, size, err := modules.NewFolder(dir).Open(id)
 		switch {
 		case err == nil:
 			return module.Name(), size, module.Close()

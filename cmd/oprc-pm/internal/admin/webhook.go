@@ -37,13 +37,13 @@ before they were delivered.`,
   oprc-pm webhook list -o json`,
 	}
 	header := []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}
-	return cli.ListCommand(p.Env, cmd, client.Resource("webhooks"), header, func(w model.WebhookStatus) []string {
+	return cli.ListCommand(p.Env, cmd, client.APIPath("webhooks"), header, func(w model.WebhookStatus) []string {
 		return []string{w.Name, w.Target, cli.UintText(w.Delivered), cli.Age(p.Now(), w.LastDelivered), cli.Age(p.Now(), w.WaitingSince), cli.UintText(w.Lost), w.Error}
 	})
 }
 
 func (p commands) webhooks(ctx context.Context) (webhooks []model.WebhookStatus, err error) {
-	return webhooks, p.Ask(ctx, http.MethodGet, client.Resource("webhooks"), nil, &webhooks)
+	return webhooks, p.Ask(ctx, http.MethodGet, client.APIPath("webhooks"), nil, &webhooks)
 }
 
 func (p commands) webhookTestCommand() *cobra.Command {
@@ -68,7 +68,7 @@ The command exits with 1 if the receiver did not accept it.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var result model.WebhookTest
-		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("webhooks", args[0], "test"), nil, &result); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.APIPath("webhooks", args[0], "test"), nil, &result); err != nil {
 			return fmt.Errorf("webhook test: %w", err)
 		}
 		if !result.Delivered {

@@ -144,7 +144,7 @@ func (p commands) validate(ctx context.Context, o applyOptions) error {
 		return err
 	}
 	WarnIneffective(p.Env, set)
-	for _, password := range set.Passwords(ctx, nil) {
+	for _, password := range set.SuspectedCredentials(ctx, nil) {
 		p.Warn(password.Path, password.Problem().Message)
 	}
 	p.EndWarnings()

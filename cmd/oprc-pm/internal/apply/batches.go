@@ -55,15 +55,15 @@ func newBundles(set *LoadedDocuments, deletions []manifest.Deletion) *bundles {
 		for at, e := range set.Entries(kind) {
 			name, size := export.Label(kind, e.Name), max(e.Size, singleWriteBytes)
 			if kind == storage.KindDeployment {
-				name = "package/" + e.Needs[0]
+				name = "package/" + e.RequiredPackages[0]
 			}
 			i := b.add(name, set.projects[name])
 			switch one := &b.all[i]; kind {
 			case storage.KindPackage:
-				one.dependencies, size = append([]string{}, e.Needs...), e.Size
+				one.dependencies, size = append([]string{}, e.RequiredPackages...), e.Size
 			case storage.KindDeployment:
 				one.hasDeployments, size = true, e.Size
-				for _, collection := range e.Needs[1:] {
+				for _, collection := range e.RequiredPackages[1:] {
 					if _, isUsed := users[collection]; !isUsed {
 						users[collection] = i
 					}
@@ -115,11 +115,11 @@ func (b *bundles) tie(i, j int) {
 // deployment moves, and a pruned package with those that still need it. That costs two lists, so it is done only after a conflict.
 func (b *bundles) tieToStored(ctx context.Context, c *client.Client, set *LoadedDocuments) error {
 	summaries := url.Values{"view": {"summary"}}
-	deployments, err := client.ListAll[model.DeploymentSummary](ctx, c, client.Resource(client.Deployments), summaries)
+	deployments, err := client.ListAll[model.DeploymentSummary](ctx, c, client.APIPath(client.Deployments), summaries)
 	if err != nil {
 		return fmt.Errorf("list deployments: %w", err)
 	}
-	packages, err := client.ListAll[manifest.Dependency](ctx, c, client.Resource(client.Packages), summaries)
+	packages, err := client.ListAll[manifest.Dependency](ctx, c, client.APIPath(client.Packages), summaries)
 	if err != nil {
 		return fmt.Errorf("list packages: %w", err)
 	}
@@ -131,7 +131,7 @@ func (b *bundles) tieToStored(ctx context.Context, c *client.Client, set *Loaded
 		}
 	}
 	for _, e := range set.Entries(storage.KindDeployment) {
-		at["deployment/"+e.Name] = at["package/"+e.Needs[0]]
+		at["deployment/"+e.Name] = at["package/"+e.RequiredPackages[0]]
 	}
 	tie := func(one, other string) {
 		i, hasOne := at[one]

@@ -18,7 +18,7 @@ func (e *ForeignError) Error() string { return "belongs to package " + e.Owner }
 func DeleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.WriteOptions) (client.WriteResult, error) {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
-		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), nil)
+		raw, meta, err := c.GetRaw(ctx, client.APIPath(client.Deployments, key), nil)
 		if err != nil {
 			return client.WriteResult{}, err
 		}

@@ -51,16 +51,16 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
 	p.EndWarnings()
-	if err := CheckRunnable(ctx, p.Env, c, Manifests{Set: manifest.Set{Doubts: set.doubts}, Modules: set.modules}); err != nil {
+	if err := CheckRunnable(ctx, p.Env, c, Manifests{Set: manifest.Set{UnrunnableDocuments: set.doubts}, Modules: set.modules}); err != nil {
 		return err
 	}
 	set.modules = nil // they have their URLs
 	// It also shows a change that apply would make only with --force.
 	s := p.newSubmission(c, set, nil, plans.ApplyOptions{Force: true, TakeOver: take, Allowed: from.Allowed})
-	answers, err := s.preview(ctx, manifest.Diffs)
+	answers, err := s.preview(ctx, manifest.DetailDiffs)
 	if model.CodeOf(err) == model.CodeForbidden {
 		p.Errorf("warning: can't tell whether apply would accept the files, or what else they would change: %s\n", cli.Message(err.Error()))
-		if err := from.Allowed.Refuse(model.CodeInvalid, manifest.Misspelt(set.unknown)...); err != nil {
+		if err := from.Allowed.Refuse(model.CodeInvalid, manifest.MisspelledFields(set.unknown)...); err != nil {
 			return err
 		}
 		return p.diffAsViewer(ctx, c, set)
@@ -70,15 +70,15 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 	}
 	differs := false
 	for _, answer := range answers {
-		for i := range answer.Things {
-			t := &answer.Things[i]
+		for i := range answer.Items {
+			t := &answer.Items[i]
 			if t.Kind == manifest.KindRuntimeState {
 				continue // CRMs keep changing those
 			}
 			p.Printf("%s", t.Diff)
-			differs = differs || t.Changes()
-			if t.EndsRollback != 0 {
-				p.Warn(t.ID(), fmt.Sprintf("was rolled back to revision %d, and apply would end that", t.EndsRollback))
+			differs = differs || t.IsChange()
+			if t.UnpinnedRevision != 0 {
+				p.Warn(t.ID(), fmt.Sprintf("was rolled back to revision %d, and apply would end that", t.UnpinnedRevision))
 			}
 		}
 	}
@@ -113,8 +113,8 @@ func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *Loade
 
 func diffOfOne(ctx context.Context, c *client.Client, id string, one manifest.Set) (string, error) {
 	kind, name, _ := strings.Cut(id, "/")
-	stored, _, err := c.GetRaw(ctx, client.Resource(kind+"s", name), nil)
-	if err != nil && !client.NotFound(err) {
+	stored, _, err := c.GetRaw(ctx, client.APIPath(kind+"s", name), nil)
+	if err != nil && !client.IsNotFound(err) {
 		return "", fmt.Errorf("read %s: %w", id, err)
 	}
 	names := [2]string{"server/" + id, "file/" + id}

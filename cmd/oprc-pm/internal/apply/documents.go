@@ -34,7 +34,7 @@ type LoadedDocuments struct {
 	unknown []manifest.UnknownField
 	// doubts are values that no cluster can run. The code that stores them decides whether to
 	// refuse them.
-	doubts []manifest.Doubt
+	doubts []manifest.UnrunnableDocument
 	// images are the values of --image.
 	images *images
 	// modules are the files that the documents name by a path; nil if paths were not read.
@@ -89,7 +89,7 @@ func (p commands) readDocuments(ctx context.Context, set *LoadedDocuments, from 
 			problems = append(problems, found...)
 		}
 	}
-	for _, name := range set.Twice() {
+	for _, name := range set.Duplicates() {
 		problems = append(problems, model.Problem{Path: name, Message: "is described more than once"})
 	}
 	if err := model.Invalid(problems); err != nil {
@@ -135,18 +135,18 @@ func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file str
 				return nil, err
 			}
 			if len(m.Unrunnable) > 0 {
-				set.doubts = append(set.doubts, manifest.DoubtOf(m))
+				set.doubts = append(set.doubts, manifest.UnrunnableDocumentOf(m))
 			}
 		}
 	}
 	end := documents.End()
-	if end.Cut {
+	if end.Truncated {
 		return nil, cli.Usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
 			fileName(file), last)
 	}
-	set.isExport = set.isExport && end.Exported
-	if end.Doubt != "" && set.Doubt == "" {
-		set.Doubt = fileName(file) + ": " + end.Doubt
+	set.isExport = set.isExport && end.IsExport
+	if end.Warning != "" && set.Doubt == "" {
+		set.Doubt = fileName(file) + ": " + end.Warning
 	}
 	return problems, nil
 }
@@ -154,7 +154,7 @@ func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file str
 // decodeDocument decodes one document of a stream. Its problems name the document and the
 // lines of the stream.
 func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, error) {
-	if d.Old && format == model.YAML {
+	if d.FromOldExport && format == model.YAML {
 		format = model.OldExport
 	}
 	found, err := model.DecodeManifestsToApply(d.Text, format)
@@ -221,7 +221,7 @@ func (set *LoadedDocuments) add(m model.Manifest) error {
 func (set *LoadedDocuments) packagesOfDeployments() map[string]string {
 	packages := map[string]string{}
 	for _, e := range set.Entries(storage.KindDeployment) {
-		packages[e.Name] = e.Needs[0]
+		packages[e.Name] = e.RequiredPackages[0]
 	}
 	return packages
 }
@@ -237,7 +237,7 @@ func (s *Manifests) Decode(kind storage.Kind, name string, text []byte) error {
 	case storage.KindDeployment:
 		err = appendParsed(&s.Deployments, text, model.ParseDeployment)
 	default:
-		err = appendParsed(&s.States, text, model.ParseRuntimeState)
+		err = appendParsed(&s.RuntimeStates, text, model.ParseRuntimeState)
 	}
 	if err != nil {
 		return fmt.Errorf("read %s back: %w", export.Label(kind, name), err)

@@ -110,7 +110,7 @@ func (p commands) importAll(ctx context.Context, file string, prune bool, o plan
 		deletions, afterwards = deletions[:at], deletions[at:]
 	}
 	s := p.newSubmission(c, set, deletions, o)
-	s.form = manifest.Batch{Exact: true, Exported: set.isExport}
+	s.form = manifest.Batch{OverwriteManualState: true, FromExport: set.isExport}
 	_, err = s.apply(ctx)
 	if err == nil && len(afterwards) > 0 {
 		err = p.submit(ctx, c, Manifests{}, afterwards, o, func(s *submission) error {
@@ -140,16 +140,16 @@ func (p commands) missingIn(ctx context.Context, set *export.Documents) (deletio
 	}
 	var missing export.Documents
 	err := p.WithBackup(ctx, "", func(source io.Reader) error {
-		_, err := export.EachAsked(source, func(a export.Asked) error {
+		_, err := export.EachUserDocument(source, func(a export.UserDocument) error {
 			if wanted[export.Label(a.Kind, a.Name)] || !p.prunes(set, a) {
 				return nil
 			}
-			return missing.Add(a.Kind, a.Name, a.Needs, nil)
+			return missing.Add(a.Kind, a.Name, a.RequiredPackages, nil)
 		})
 		return errors.Join(err, missing.Order())
 	})
 	for _, e := range slices.Backward(missing.Entries(storage.KindDeployment)) {
-		deletions = append(deletions, manifest.Deletion{Kind: manifest.KindDeployment, Name: e.Name, Package: e.Needs[0]})
+		deletions = append(deletions, manifest.Deletion{Kind: manifest.KindDeployment, Name: e.Name, Package: e.RequiredPackages[0]})
 	}
 	for _, e := range slices.Backward(missing.Entries(storage.KindPackage)) {
 		deletions = append(deletions, manifest.Deletion{Kind: manifest.KindPackage, Name: e.Name, Cascade: true})
@@ -161,7 +161,7 @@ func (p commands) missingIn(ctx context.Context, set *export.Documents) (deletio
 func (p commands) pruneClusters(ctx context.Context, c *client.Client, names []string) error {
 	for _, name := range slices.Backward(names) {
 		switch _, err := c.DeleteCluster(ctx, name, client.WriteOptions{}); {
-		case client.NotFound(err):
+		case client.IsNotFound(err):
 		case err != nil:
 			return fmt.Errorf("prune cluster/%s: %w", name, err)
 		default:

@@ -33,11 +33,11 @@ func (p commands) beginProjects(ctx context.Context, wanted []model.DescribedPro
 		return d, nil
 	}
 	var given []cli.Grant // read first, because it requires the same role as everything that follows
-	if err := p.Ask(ctx, http.MethodGet, client.Resource("access", "grants"), nil, &given); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.APIPath("access", "grants"), nil, &given); err != nil {
 		return nil, fmt.Errorf("read roles: %w", err)
 	}
 	var present []model.Project
-	if err := p.Ask(ctx, http.MethodGet, client.Resource("projects"), nil, &present); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.APIPath("projects"), nil, &present); err != nil {
 		return nil, fmt.Errorf("read projects: %w", err)
 	}
 	for _, project := range present {
@@ -73,7 +73,7 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 		if status == "unchanged" {
 			status = "updated"
 		}
-		if err := d.p.Ask(ctx, http.MethodPost, client.Resource("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
+		if err := d.p.Ask(ctx, http.MethodPost, client.APIPath("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
 			return err
 		}
 	}
@@ -101,7 +101,7 @@ func (d *describedProjects) put(ctx context.Context, project model.DescribedProj
 	if project.CreatedAt != nil {
 		body["created_at"] = project.CreatedAt
 	}
-	return d.p.Ask(ctx, http.MethodPut, client.Resource("projects", project.Name), body, nil)
+	return d.p.Ask(ctx, http.MethodPut, client.APIPath("projects", project.Name), body, nil)
 }
 
 // widerLimits returns limits that allow whatever a or b allows.
@@ -115,8 +115,8 @@ func widerLimits(a, b model.ProjectLimits) model.ProjectLimits {
 	return model.ProjectLimits{Packages: wider(a.Packages, b.Packages), Deployments: wider(a.Deployments, b.Deployments), Bytes: wider(a.Bytes, b.Bytes)}
 }
 
-// mostMoved is how many packages one request may move.
-const mostMoved = 1000
+// maxMoved is how many packages one request may move.
+const maxMoved = 1000
 
 // movePlaced moves existing packages to the project that the set names, with everything that
 // belongs to them.
@@ -126,7 +126,7 @@ func (p commands) movePlaced(ctx context.Context, places map[string]string) erro
 	}
 	moving := map[string][]string{}
 	err := p.WithBackup(ctx, "", func(source io.Reader) error {
-		_, err := export.EachAsked(source, func(a export.Asked) error {
+		_, err := export.EachUserDocument(source, func(a export.UserDocument) error {
 			to := places[export.Label(a.Kind, a.Name)]
 			if a.Kind == storage.KindPackage && to != "" && to != cmp.Or(a.Project, model.DefaultProject) {
 				moving[to] = append(moving[to], a.Name)
@@ -144,8 +144,8 @@ func (p commands) movePlaced(ctx context.Context, places map[string]string) erro
 		order = slices.Insert(slices.Delete(order, i, i+1), 0, model.SharedProject)
 	}
 	for _, to := range order {
-		for names := range slices.Chunk(moving[to], mostMoved) {
-			if err := p.Ask(ctx, http.MethodPost, client.Resource("projects", to, "packages"), map[string]any{"packages": names}, nil); err != nil {
+		for names := range slices.Chunk(moving[to], maxMoved) {
+			if err := p.Ask(ctx, http.MethodPost, client.APIPath("projects", to, "packages"), map[string]any{"packages": names}, nil); err != nil {
 				return fmt.Errorf("move %s to project %s: %w", model.NameList(names), to, err)
 			}
 			for _, name := range names {
@@ -158,7 +158,7 @@ func (p commands) movePlaced(ctx context.Context, places map[string]string) erro
 
 // prunes reports whether a stored resource is deleted if the set does not contain it. An import
 // into one project, or of some projects, prunes only those projects.
-func (p commands) prunes(set *export.Documents, a export.Asked) bool {
+func (p commands) prunes(set *export.Documents, a export.UserDocument) bool {
 	project := cmp.Or(a.Project, model.DefaultProject)
 	switch {
 	case p.Project != "":

@@ -21,8 +21,8 @@ func TakeOverFlag(cmd *cobra.Command, take *bool) {
 // into a set, and reports them. It also refuses deployments that belong to other packages.
 func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Manifests) error {
 	described := set.PackagesByName()
-	kept, err := set.KeepSwitches(ctx, c, func(present, wanted model.Deployment) error {
-		if text := manifest.EndOfCollecting(&present, &wanted); text != "" {
+	kept, err := set.KeepManualState(ctx, c, func(present, wanted model.Deployment) error {
+		if text := manifest.ChangeCollectionWarning(&present, &wanted); text != "" {
 			env.Warn("deployment/"+present.Key, text)
 		}
 		owner := present.PackageName
@@ -30,12 +30,12 @@ func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Man
 			return nil
 		}
 		switch _, err := c.GetPackage(ctx, owner); {
-		case client.NotFound(err):
+		case client.IsNotFound(err):
 			return nil
 		case err != nil:
 			return fmt.Errorf("read package/%s: %w", owner, err)
 		}
-		return manifest.OwnedByAnother(&present, &wanted)
+		return manifest.OwnedByOtherPackageError(&present, &wanted)
 	})
 	for _, k := range kept {
 		env.Errorf("%s/%s %s\n", k.Kind, k.Name, k)

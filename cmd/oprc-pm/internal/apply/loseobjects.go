@@ -95,7 +95,7 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 		}
 		planned, err := plans.Get(ctx, c, applied[i].Key)
 		switch {
-		case client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable:
+		case client.IsNotFound(err) || model.CodeOf(err) == model.CodeUnavailable:
 			continue
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].Key, err)
@@ -105,7 +105,7 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects
 			p.warnOfStakes(planned)
 		default:
-			result, err := c.ActOnDeployment(ctx, applied[i].Key, client.LoseObjects, client.WriteOptions{})
+			result, err := c.ActOnDeployment(ctx, applied[i].Key, client.ActionLoseObjects, client.WriteOptions{})
 			if err != nil {
 				return fmt.Errorf("let deployment/%s lose objects: %w", applied[i].Key, err)
 			}

@@ -16,7 +16,7 @@ import (
 type Manifests struct {
 	manifest.Set
 	// Functions finds mistakes in the documents' use of functions.
-	Functions manifest.Functions
+	Functions manifest.FunctionChecker
 	// images are the values of --image; nil if the set was not read from files.
 	images *images
 	// Modules are the files that the documents name by a path; nil if paths were not read.
@@ -71,11 +71,11 @@ func (p commands) loadManifests(ctx context.Context, from Source, stored bool, m
 		}
 	}
 	if !stored {
-		for _, doubt := range set.Doubts {
+		for _, doubt := range set.UnrunnableDocuments {
 			problems = append(problems, set.Modules.explain(doubt.Problems)...)
 		}
 	}
-	problems = append(problems, set.Twice()...)
+	problems = append(problems, set.Duplicates()...)
 	if err := model.Invalid(problems); err != nil {
 		return Manifests{}, err
 	}

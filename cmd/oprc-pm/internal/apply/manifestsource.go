@@ -44,7 +44,7 @@ func manifestFiles(path string) ([]string, error) {
 	var files []string
 	for _, entry := range entries {
 		if isManifestName(entry.Name()) && !entry.IsDir() {
-			files = append(files, namedfile.In(path, entry.Name()))
+			files = append(files, namedfile.Join(path, entry.Name()))
 		}
 	}
 	if len(files) == 0 {

@@ -93,7 +93,7 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 	}
 	// Standard input has no directory, and neither has a pipe that a shell names.
 	if !filepath.IsAbs(path) && file != "-" && !cli.IsDescriptor(file) {
-		path = namedfile.Beside(file, path)
+		path = namedfile.Sibling(file, path)
 	}
 	if at := slices.IndexFunc(s.files, func(f *moduleFile) bool { return f.path == path }); at >= 0 {
 		return s.files[at], nil
@@ -186,7 +186,7 @@ func (s *moduleFiles) LocateStored(ctx context.Context, state manifest.Stored, s
 		configs = append(configs, model.Manifest{Deployments: []model.Deployment{stored}}.Modules()...)
 	}
 	for _, config := range configs {
-		id, _ := modules.IDIn(*config.WasmModuleURL)
+		id, _ := modules.IDFromURL(*config.WasmModuleURL)
 		for _, f := range s.files {
 			if f.id == id {
 				f.url = *config.WasmModuleURL

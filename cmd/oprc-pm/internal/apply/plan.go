@@ -72,7 +72,7 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 			found, err = plansOfStored(ctx, c, names)
 		} else {
 			preview := func(s *submission) error {
-				answers, err := s.preview(ctx, manifest.Plans)
+				answers, err := s.preview(ctx, manifest.DetailPlans)
 				found = plansIn(answers)
 				return errors.Join(err, s.tellPreview(ctx, answers))
 			}
@@ -128,16 +128,16 @@ func plansOfStored(ctx context.Context, c *client.Client, names []string) (planS
 var wouldOf = map[string]string{"created": "create", "updated": "update", "unchanged": "nothing"}
 
 // plansIn collects the plans in the answers of a dry run.
-func plansIn(answers []plans.Applied) planSet {
+func plansIn(answers []plans.ApplyResult) planSet {
 	found := planSet{Packages: []model.PackagePlan{}, Deployments: []model.Plan{}}
 	for _, answer := range answers {
-		for i := range answer.Things {
-			switch t := &answer.Things[i]; {
+		for i := range answer.Items {
+			switch t := &answer.Items[i]; {
 			case t.Plan != nil:
 				found.Deployments = append(found.Deployments, *t.Plan)
 			case t.Kind == manifest.KindPackage && wouldOf[t.Outcome] != "":
 				pkg := model.PackagePlan{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []model.Plan{}, Omitted: t.Omitted}
-				for _, other := range t.Others {
+				for _, other := range t.OtherDeployments {
 					if other.Would != "" {
 						pkg.Deployments = append(pkg.Deployments, other.Plan)
 					}
@@ -215,13 +215,13 @@ func (p commands) printWaves(d model.Plan) {
 // dryRun prints what apply would do to each resource.
 func (s *submission) dryRun(ctx context.Context) error {
 	p, set := s.p, &s.set.targets
-	answers, err := s.preview(ctx, manifest.Plans)
+	answers, err := s.preview(ctx, manifest.DetailPlans)
 	if err = errors.Join(err, s.tellPreview(ctx, answers)); err != nil {
 		return err
 	}
 	for _, answer := range answers {
-		for i := range answer.Things {
-			if t := &answer.Things[i]; t.Kind == manifest.KindCluster {
+		for i := range answer.Items {
+			if t := &answer.Items[i]; t.Kind == manifest.KindCluster {
 				p.Printf("%s: %s (dry run)\n", t.ID(), wouldText(wouldOf[t.Outcome]))
 			}
 		}
@@ -249,7 +249,7 @@ func (s *submission) dryRun(ctx context.Context) error {
 func (p commands) dryRunDeployment(d model.Plan, set *manifest.Targets) {
 	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
-	case set.Supplies(d.UnknownEnvs):
+	case set.MayFillShortfall(d.UnknownEnvs):
 		// The files supply these clusters, but the plan was made without them.
 	case d.Reason != "":
 		p.Errorf("warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cli.Cell(d.Reason), cli.Cell(d.Message))

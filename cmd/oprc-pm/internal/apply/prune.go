@@ -56,7 +56,7 @@ func (p commands) surplusOf(ctx context.Context, c *client.Client, set Manifests
 			continue
 		}
 		found = append(found, manifest.Deletion{Kind: manifest.KindDeployment, Name: key, Package: d.PackageName})
-		if text := manifest.EndOfCollecting(d, nil); text != "" {
+		if text := manifest.ChangeCollectionWarning(d, nil); text != "" {
 			p.Warn("deployment/"+key, text)
 		}
 	}
@@ -90,7 +90,7 @@ func addTagged(ctx context.Context, c *client.Client, scope map[string]*model.Pa
 			}
 		}
 	}
-	return manifest.Ordered(added)
+	return manifest.InDependencyOrder(added)
 }
 
 // fewPackages is the number of packages up to which a list for each costs less than one of all deployments.

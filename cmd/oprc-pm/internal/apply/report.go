@@ -43,14 +43,14 @@ func (s *submission) apply(ctx context.Context) (Sent, error) {
 	r.troubled = map[string]bool{}
 	defer s.p.EndWarnings()
 	defer r.effects.End()
-	err := s.store(ctx, func(answer plans.Applied) error { return r.tell(ctx, answer) })
+	err := s.store(ctx, func(answer plans.ApplyResult) error { return r.tell(ctx, answer) })
 	return r.Sent, err
 }
 
-func (r *report) tell(ctx context.Context, answer plans.Applied) error {
+func (r *report) tell(ctx context.Context, answer plans.ApplyResult) error {
 	warnings := map[string][]string{}
-	for i := range answer.Things {
-		warnings[answer.Things[i].ID()] = nil
+	for i := range answer.Items {
+		warnings[answer.Items[i].ID()] = nil
 	}
 	// A warning about a whole document is printed with it.
 	answer.Problems = slices.DeleteFunc(answer.Problems, func(p model.Problem) bool {
@@ -62,15 +62,15 @@ func (r *report) tell(ctx context.Context, answer plans.Applied) error {
 	})
 	r.p.tellProblems(answer)
 	r.rolling = nil
-	for i := range answer.Things {
-		t := &answer.Things[i]
+	for i := range answer.Items {
+		t := &answer.Items[i]
 		result := client.WriteResult{Status: t.Outcome, Effects: t.Effects, Meta: client.Meta{Warnings: warnings[t.ID()]}}
 		switch {
-		case t.Outcome == manifest.Foreign: // it has moved to another package in the meantime
-		case t.Outcome == manifest.Deleted, t.Outcome == manifest.Absent:
+		case t.Outcome == manifest.DeletionSkippedOtherPackage: // it has moved to another package in the meantime
+		case t.Outcome == manifest.DeletionDone, t.Outcome == manifest.DeletionNotFound:
 			r.p.Printf("%s deleted\n", t.ID())
 		case t.Kind == manifest.KindCluster:
-			if r.effects.Print(t.Name, result); t.Changes() {
+			if r.effects.Print(t.Name, result); t.IsChange() {
 				r.clusters = append(r.clusters, t.Name)
 			}
 		case t.Kind == manifest.KindDeployment:
@@ -82,7 +82,7 @@ func (r *report) tell(ctx context.Context, answer plans.Applied) error {
 			r.p.PrintWritten(t.Kind, t.Name, result)
 		}
 	}
-	if r.form.Exact {
+	if r.form.OverwriteManualState {
 		return nil
 	}
 	r.tellFollowers(answer)
@@ -90,23 +90,23 @@ func (r *report) tell(ctx context.Context, answer plans.Applied) error {
 }
 
 // tellProblems prints the warnings of an answer, and the switches that stay.
-func (p commands) tellProblems(answer plans.Applied) {
+func (p commands) tellProblems(answer plans.ApplyResult) {
 	for _, problem := range answer.Problems {
 		p.Warn(problem.Path, problem.Message)
 	}
-	p.Tell(answer.Kept)
+	p.Tell(answer.KeptHolds)
 }
 
-func (r *report) tellDeployment(t *plans.Thing, result client.WriteResult, index uint64) {
+func (r *report) tellDeployment(t *plans.ItemResult, result client.WriteResult, index uint64) {
 	outcome := r.outcomes[r.packages[t.Name]]
 	r.Deployments = append(r.Deployments, progress.Applied{
-		Key: t.Name, Index: index, Generation: t.Generation, Repackaged: outcome != "" && outcome != "unchanged", Changed: t.Changes(),
+		Key: t.Name, Index: index, Generation: t.Generation, Repackaged: outcome != "" && outcome != "unchanged", Changed: t.IsChange(),
 	})
 	if t.Plan != nil && (t.Plan.Reason != "" || t.Plan.Waits != "") {
 		r.troubled[t.Name] = true
 	}
-	rolls := outcome == "updated" && t.Outcome != "created" && !r.form.Exact && t.Plan != nil && len(t.Plan.Changes) > 0
-	if rolls && !t.Changes() {
+	rolls := outcome == "updated" && t.Outcome != "created" && !r.form.OverwriteManualState && t.Plan != nil && len(t.Plan.Changes) > 0
+	if rolls && !t.IsChange() {
 		result.Status = "rolls out the change of its package"
 	}
 	r.p.PrintWritten(t.Kind, t.Name, result)
@@ -123,9 +123,9 @@ func (r *report) tellRolling(planned model.Plan) {
 
 // tellFollowers names the deployments outside the files that change with their packages, and then each group that changes.
 // One without a plan counts as changing, so that --wait does not end too early.
-func (r *report) tellFollowers(answer plans.Applied) {
-	for i := range answer.Things {
-		for _, d := range answer.Things[i].Others {
+func (r *report) tellFollowers(answer plans.ApplyResult) {
+	for i := range answer.Items {
+		for _, d := range answer.Items[i].OtherDeployments {
 			if d.Would != "" && len(d.Changes) == 0 {
 				continue
 			}
@@ -146,11 +146,11 @@ func (r *report) tellFollowers(answer plans.Applied) {
 }
 
 // tellLostImages names the deployments outside the files that keep another image than --image says.
-func (s *submission) tellLostImages(ctx context.Context, answer plans.Applied) error {
+func (s *submission) tellLostImages(ctx context.Context, answer plans.ApplyResult) error {
 	given := s.set.images
-	for i := range answer.Things {
-		t := &answer.Things[i]
-		if !given.areGiven() || t.Outcome != "updated" || len(t.Others) == 0 {
+	for i := range answer.Items {
+		t := &answer.Items[i]
+		if !given.areGiven() || t.Outcome != "updated" || len(t.OtherDeployments) == 0 {
 			continue
 		}
 		present, err := s.c.ListDeployments(ctx, url.Values{"package_name": {t.Name}})
@@ -167,13 +167,13 @@ func (s *submission) tellLostImages(ctx context.Context, answer plans.Applied) e
 }
 
 // tellPreview prints the warnings of a dry run, and what the writes to clusters would cause.
-func (s *submission) tellPreview(ctx context.Context, answers []plans.Applied) error {
+func (s *submission) tellPreview(ctx context.Context, answers []plans.ApplyResult) error {
 	defer s.p.EndWarnings()
 	var effects manifest.Effects
 	for _, answer := range answers {
 		s.p.tellProblems(answer)
-		for i := range answer.Things {
-			effects.Add(answer.Things[i].Name, answer.Things[i].Effects)
+		for i := range answer.Items {
+			effects.Add(answer.Items[i].Name, answer.Items[i].Effects)
 		}
 		if err := s.tellLostImages(ctx, answer); err != nil {
 			return err
@@ -185,7 +185,7 @@ func (s *submission) tellPreview(ctx context.Context, answers []plans.Applied) e
 
 // ForceHint suggests --force if a package was refused for dropping a deployed class.
 func ForceHint(err error, forced bool) string {
-	if forced || !client.DropsDeployed(err) {
+	if forced || !client.IsDeployedClassConflict(err) {
 		return ""
 	}
 	return "\n--force stores it anyway: those deployments keep running unchanged"

@@ -44,7 +44,7 @@ func LoadSource(ctx context.Context, env *cli.Env, s Source, stored bool) (Manif
 
 	set, err := p.load(ctx, s, stored)
 	if err == nil {
-		err = p.Allowing(ctx, &set.allowed, func() error { return set.allowed.Refuse(model.CodeInvalid, manifest.Misspelt(set.unknown)...) })
+		err = p.Allowing(ctx, &set.allowed, func() error { return set.allowed.Refuse(model.CodeInvalid, manifest.MisspelledFields(set.unknown)...) })
 	}
 	if err == nil {
 		err = p.tellMistakes(set.Functions.Problems(), s.Strict)
@@ -80,7 +80,7 @@ func (p commands) tellMistakes(problems []model.Problem, strict bool) error {
 
 // TellNamed is tellMistakes for functions that a deployment names but its package lacks, when the
 // package is stored and not in the files.
-func TellNamed(ctx context.Context, env *cli.Env, c manifest.Stored, functions manifest.Functions, strict bool) error {
+func TellNamed(ctx context.Context, env *cli.Env, c manifest.Stored, functions manifest.FunctionChecker, strict bool) error {
 	p := commands{env}
 
 	err := p.tellMistakes(functions.StoredProblems(ctx, c), strict)

@@ -34,26 +34,26 @@ func (p commands) newSubmission(c *client.Client, set *LoadedDocuments, deletion
 }
 
 // preview returns the answers of a dry run.
-func (s *submission) preview(ctx context.Context, detail manifest.Detail) (answers []plans.Applied, _ error) {
+func (s *submission) preview(ctx context.Context, detail manifest.Detail) (answers []plans.ApplyResult, _ error) {
 	err := s.attempt(ctx, func(batches [][]*bundle) (err error) {
-		answers, err = s.judge(ctx, batches, detail)
+		answers, err = s.validate(ctx, batches, detail)
 		return err
 	})
 	return answers, err
 }
 
 // store stores the set, and calls tell with the answer to each batch. It uploads the modules once the set has passed.
-func (s *submission) store(ctx context.Context, tell func(plans.Applied) error) error {
+func (s *submission) store(ctx context.Context, tell func(plans.ApplyResult) error) error {
 	var batches [][]*bundle
-	var answers []plans.Applied
+	var answers []plans.ApplyResult
 	isStored := false
 	err := s.attempt(ctx, func(divided [][]*bundle) (err error) {
 		batches = divided
 		if isStored = len(batches) == 1 && !s.set.modules.lacksSome(); !isStored {
-			answers, err = s.judge(ctx, batches, manifest.Outcomes)
+			answers, err = s.validate(ctx, batches, manifest.DetailOutcomes)
 			return err
 		}
-		answers = make([]plans.Applied, 1)
+		answers = make([]plans.ApplyResult, 1)
 		answers[0], err = s.send(ctx, batches[0], s.formOf(0), false)
 		return err
 	})
@@ -61,7 +61,7 @@ func (s *submission) store(ctx context.Context, tell func(plans.Applied) error) 
 		err = s.p.uploadModules(ctx, s.c, s.set.modules)
 	}
 	for i := 0; i < len(batches) && err == nil; i++ {
-		if !isStored && slices.ContainsFunc(answers[i].Things, func(t plans.Thing) bool { return t.Changes() }) {
+		if !isStored && slices.ContainsFunc(answers[i].Items, func(t plans.ItemResult) bool { return t.IsChange() }) {
 			if answers[i], err = s.send(ctx, batches[i], s.formOf(i), false); err != nil && i > 0 {
 				return fmt.Errorf("only the documents above are stored: %w", err)
 			}
@@ -103,7 +103,7 @@ func (s *submission) attempt(ctx context.Context, try func(batches [][]*bundle) 
 // explain adds to a refusal what only the command line knows: the flags, and the positions in the files.
 func (s *submission) explain(ctx context.Context, err error) error {
 	if model.CodeOf(err) == model.CodeInvalid && !s.options.Force {
-		if added, _ := (&manifest.Set{Doubts: s.set.doubts}).Unrunnable(ctx, s.c); len(added) > 0 {
+		if added, _ := (&manifest.Set{UnrunnableDocuments: s.set.doubts}).Unrunnable(ctx, s.c); len(added) > 0 {
 			return model.Invalid(s.set.modules.explain(added))
 		}
 	}
@@ -138,23 +138,23 @@ func aboutOne(refused model.Error) (id string, _ *model.Error) {
 	return id, &refused
 }
 
-// judge makes a dry run of each batch.
-func (s *submission) judge(ctx context.Context, batches [][]*bundle, detail manifest.Detail) ([]plans.Applied, error) {
+// validate makes a dry run of each batch.
+func (s *submission) validate(ctx context.Context, batches [][]*bundle, detail manifest.Detail) ([]plans.ApplyResult, error) {
 	done := s.p.NewCounter("checked")
 	defer done.Clear()
-	answers, usage := make([]plans.Applied, len(batches)), map[string]model.ProjectUsage{}
+	answers, usage := make([]plans.ApplyResult, len(batches)), map[string]model.ProjectUsage{}
 	for i, from := range batches {
 		batch := s.formOf(i)
 		batch.Detail = detail
 		if len(batches) > 1 {
-			batch.Earlier = manifest.Earlier{Packages: s.bundles.earlier(from), Targets: s.targets(from), Usage: usage}
+			batch.Prior = manifest.PriorBatches{Packages: s.bundles.earlier(from), Targets: s.targets(from), Usage: usage}
 		}
 		var err error
 		if answers[i], err = s.send(ctx, from, batch, true); err != nil {
 			return nil, err
 		}
 		maps.Copy(usage, answers[i].Usage)
-		for range answers[i].Things {
+		for range answers[i].Items {
 			done.Add()
 		}
 	}
@@ -173,14 +173,14 @@ func (s *submission) targets(batch []*bundle) []string {
 func (s *submission) formOf(batch int) manifest.Batch {
 	form := s.form
 	if batch == 0 {
-		form.Unknown = s.set.unknown
+		form.UnknownFields = s.set.unknown
 	}
 	return form
 }
 
-func (s *submission) send(ctx context.Context, from []*bundle, batch manifest.Batch, dryRun bool) (plans.Applied, error) {
+func (s *submission) send(ctx context.Context, from []*bundle, batch manifest.Batch, dryRun bool) (plans.ApplyResult, error) {
 	if err := fill(&batch, s.set, from); err != nil {
-		return plans.Applied{}, err
+		return plans.ApplyResult{}, err
 	}
 	options := s.options
 	options.DryRun, options.Project = dryRun, from[0].project
@@ -190,8 +190,8 @@ func (s *submission) send(ctx context.Context, from []*bundle, batch manifest.Ba
 // documents encodes a set for a submission. Its modules must have their URLs. The caller closes the result.
 func (s *Manifests) documents() (*LoadedDocuments, error) {
 	set := newLoadedDocuments()
-	set.doubts, set.unknown, set.images, set.modules = s.Doubts, s.unknown, s.images, s.Modules
-	err := set.add(model.Manifest{Clusters: s.Clusters, Deployments: s.Deployments, RuntimeStates: s.States})
+	set.doubts, set.unknown, set.images, set.modules = s.UnrunnableDocuments, s.unknown, s.images, s.Modules
+	err := set.add(model.Manifest{Clusters: s.Clusters, Deployments: s.Deployments, RuntimeStates: s.RuntimeStates})
 	for i := 0; i < len(s.Packages) && err == nil; i++ {
 		err = set.add(model.Manifest{Package: &s.Packages[i]})
 	}

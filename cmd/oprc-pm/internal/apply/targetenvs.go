@@ -26,7 +26,7 @@ func WarnOfTargets(env *cli.Env, set Manifests, known *manifest.Targets) {
 		if text := known.Warning(set.Deployments[i].TargetEnvs); text != "" {
 			env.Warn("deployment/"+set.Deployments[i].Key, text)
 		}
-		env.Warn("deployment/"+set.Deployments[i].Key, manifest.UnusedNames(&set.Deployments[i], known.IsCluster)...)
+		env.Warn("deployment/"+set.Deployments[i].Key, manifest.UnusedNameWarnings(&set.Deployments[i], known.IsCluster)...)
 	}
 	env.EndWarnings()
 }

@@ -130,7 +130,7 @@ func (p commands) prepareBench(flags *benchFlags) error {
 		return cli.Usagef("--output %q is neither %s nor %s", flags.output, cli.OutputTable, cli.OutputJSON)
 	}
 	if flags.out != "" {
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(flags.out), 0o755), namedfile.Check(flags.out)); err != nil {
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(flags.out), 0o755), namedfile.CheckWritable(flags.out)); err != nil {
 			return fmt.Errorf("write report: %w", err)
 		}
 	}

@@ -57,7 +57,7 @@ func (p commands) logs(ctx context.Context, c *client.Client, key string, q mode
 	skip := q.Tail == 0
 	q.Tail = max(q.Tail, 1)
 	for {
-		logs, err := client.Get[model.Logs](ctx, c, client.Resource(client.Deployments, key, "logs"), client.LogParameters(q))
+		logs, err := client.Get[model.Logs](ctx, c, client.APIPath(client.Deployments, key, "logs"), client.LogParameters(q))
 		switch code := model.CodeOf(err); {
 		case err == nil:
 			q.After = logs.Next

@@ -26,8 +26,8 @@ func (o tlsOptions) folder(p commands) pki.Folder {
 }
 
 func (o tlsOptions) life() (time.Duration, error) {
-	if o.days < 1 || o.days > int(pki.AuthorityLife/(24*time.Hour)) {
-		return 0, cli.Usagef("--days must be 1 to %d, is %d", int(pki.AuthorityLife/(24*time.Hour)), o.days)
+	if o.days < 1 || o.days > int(pki.AuthorityLifetime/(24*time.Hour)) {
+		return 0, cli.Usagef("--days must be 1 to %d, is %d", int(pki.AuthorityLifetime/(24*time.Hour)), o.days)
 	}
 	return time.Duration(o.days) * 24 * time.Hour, nil
 }
@@ -38,7 +38,7 @@ func (o *tlsOptions) dirFlag(cmd *cobra.Command) *cobra.Command {
 }
 
 func (o *tlsOptions) flags(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().IntVar(&o.days, "days", int(pki.CertificateLife/(24*time.Hour)), "how many days the certificates are valid")
+	cmd.Flags().IntVar(&o.days, "days", int(pki.CertificateLifetime/(24*time.Hour)), "how many days the certificates are valid")
 	return o.dirFlag(cmd)
 }
 
@@ -110,7 +110,7 @@ never overwritten.`,
 			if err != nil {
 				return err
 			}
-			return p.issued(o.folder(p), args[0], o.folder(p).Node(args[0], hosts, life))
+			return p.issued(o.folder(p), args[0], o.folder(p).CreateNode(args[0], hosts, life))
 		},
 	})
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "`HOST`,... names or addresses at which clients reach the node (default: NAME)")
@@ -132,7 +132,7 @@ and the certificate authority of the API.`,
 			if err != nil {
 				return err
 			}
-			return p.issued(o.folder(p), args[0], o.folder(p).Client(args[0], life))
+			return p.issued(o.folder(p), args[0], o.folder(p).CreateClient(args[0], life))
 		},
 	})
 }
@@ -233,20 +233,20 @@ func (p commands) tlsInspect(paths []string) error {
 			if err != nil {
 				return err
 			}
-			if keys, err := pki.GossipKeys(secretfile.Text(data)); err == nil {
+			if keys, err := pki.ParseGossipKeys(secretfile.Text(data)); err == nil {
 				for _, key := range keys {
 					t.Rows = append(t.Rows, []string{file, "gossip", "", "", "", pki.Fingerprint(key)})
 				}
 				continue
 			}
-			certs, err := pki.Certificates(data)
+			certs, err := pki.ParseCertificates(data)
 			if err != nil {
 				return cli.ExitWith(cli.ExitUsage, &os.PathError{Op: "read", Path: file, Err: err})
 			}
 			for _, cert := range certs {
 				d := pki.Describe(cert, p.Now())
-				due = due || d.Due
-				t.Rows = append(t.Rows, []string{file, d.For, d.Name, d.Ends.UTC().Format(time.DateOnly), left(d.Ends.Sub(p.Now())), strings.Join(d.Names, ",")})
+				due = due || d.NeedsRenewal
+				t.Rows = append(t.Rows, []string{file, d.Purpose, d.Name, d.ExpiresAt.UTC().Format(time.DateOnly), left(d.ExpiresAt.Sub(p.Now())), strings.Join(d.Names, ",")})
 			}
 		}
 	}

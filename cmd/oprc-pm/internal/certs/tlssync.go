@@ -68,7 +68,7 @@ func (p commands) syncOnce(ctx context.Context, namespace *kube.Namespace, name 
 	gossip := &kube.Files{Name: name + "-gossip"}
 	files := []*kube.Files{gossip}
 	if !o.gossipOnly {
-		files = []*kube.Files{{Name: name + "-authorities"}, {Name: name + "-nodes"}, {Name: name + "-api"}, {Name: name + "-ca", Public: true}, gossip}
+		files = []*kube.Files{{Name: name + "-authorities"}, {Name: name + "-nodes"}, {Name: name + "-api"}, {Name: name + "-ca", IsConfigMap: true}, gossip}
 	}
 	for _, f := range files {
 		if err := namespace.LoadFiles(ctx, f); err != nil {
@@ -76,10 +76,10 @@ func (p commands) syncOnce(ctx context.Context, namespace *kube.Namespace, name 
 		}
 	}
 	if o.gossipOnly {
-		pki.Shared{Gossip: gossip.Data}.CompleteGossip()
+		pki.KubernetesSecrets{Gossip: gossip.Data}.EnsureGossipKey()
 	} else {
-		shared := pki.Shared{Authorities: files[0].Data, Nodes: files[1].Data, API: files[2].Data, Public: files[3].Data, Gossip: gossip.Data}
-		if err := shared.Complete(name, o.hosts, p.Now()); err != nil {
+		shared := pki.KubernetesSecrets{Authorities: files[0].Data, Nodes: files[1].Data, API: files[2].Data, Public: files[3].Data, Gossip: gossip.Data}
+		if err := shared.Ensure(name, o.hosts, p.Now()); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ type Grant struct {
 // may be nil. A POST is never repeated, because that could leave a token whose secret nobody received.
 func (p *Env) Ask(ctx context.Context, method, path string, body, answer any) error {
 	return p.WithClient(func(c *client.Client) (err error) {
-		request := client.Request{Method: method, Path: path, NotTwice: method == http.MethodPost}
+		request := client.Request{Method: method, Path: path, AtMostOnce: method == http.MethodPost}
 		if body != nil {
 			if request.Body, err = json.Marshal(body); err != nil {
 				return fmt.Errorf("encode request: %w", err)

@@ -16,7 +16,7 @@ import (
 
 // MembersNamed returns the nodes with the given name or id, or all nodes for "".
 func MembersNamed(ctx context.Context, c *client.Client, node string) ([]storage.Member, error) {
-	body, _, err := c.GetRaw(ctx, client.Resource(client.Members), url.Values{})
+	body, _, err := c.GetRaw(ctx, client.APIPath(client.Members), url.Values{})
 	if err != nil {
 		return nil, fmt.Errorf("list the nodes: %w", err)
 	}

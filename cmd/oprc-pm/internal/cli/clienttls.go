@@ -34,7 +34,7 @@ func (p *Env) ClientTLS() (*tls.Config, error) {
 		return nil, Usagef("--key-file needs --cert-file")
 	}
 	state, err := secretfile.NewTLS(secretfile.TLSConfig{
-		CAFile: p.Files.CA, MustTrust: true, CertFile: p.Files.cert, KeyFile: p.Files.key,
+		CAFile: p.Files.CA, RequireCA: true, CertFile: p.Files.cert, KeyFile: p.Files.key,
 	}, slog.New(slog.DiscardHandler)).State()
 	if err != nil {
 		return nil, Usagef("--ca-file, --cert-file and --key-file: %w", err)

@@ -41,7 +41,7 @@ func (p *Env) PreviewClusters(ctx context.Context, c *client.Client, clusters []
 	var effects manifest.Effects
 	err := c.PreviewClusters(ctx, clusters, effects.Add)
 	p.Tell(effects.Lines(false))
-	return effects.SomeLeave(), err
+	return effects.AnyDeploymentLeaves(), err
 }
 
 // Tell prints lines to standard error.

@@ -47,7 +47,7 @@ func (p *Env) Client() (*client.Client, error) {
 	cfg.Timeout = p.Timeout
 	cfg.Project = p.Project
 	cfg.Dial = p.Dial
-	cfg.WarnOfToken = p.warnOfToken
+	cfg.OnTokenWarning = p.warnOfToken
 	cfg.Progress = func(text string) { p.Errorf("%s\n", Cell(text)) }
 	cfg.UserAgent = "oprc-pm/" + Version()
 	var err error

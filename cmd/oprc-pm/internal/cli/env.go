@@ -54,7 +54,7 @@ type Env struct {
 }
 
 // Getenv returns a variable, or "".
-func (p *Env) Getenv(name string) string { return config.Variable(p.Environ, name) }
+func (p *Env) Getenv(name string) string { return config.EnvValue(p.Environ, name) }
 
 // Terminal reports whether w is a terminal that can move its cursor.
 func (p *Env) Terminal(w io.Writer) bool {

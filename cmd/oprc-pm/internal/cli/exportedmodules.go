@@ -17,7 +17,7 @@ func (p *Env) WarnOfModules(documents *export.Documents, stored func(id string) 
 	for _, kind := range []storage.Kind{storage.KindPackage, storage.KindDeployment} {
 		if err := documents.Each(kind, func(_ string, text []byte) error {
 			for _, url := range modules.URLsIn(text) {
-				id, _ := modules.IDIn(url)
+				id, _ := modules.IDFromURL(url)
 				ids[id] = true
 			}
 			return nil

@@ -65,7 +65,7 @@ func nodeName(c *config.Config) error {
 // chooseStorage selects etcd if the settings name an etcd but no storage type. A node that already
 // stores documents itself keeps using them.
 func chooseStorage(cfg *config.Config) {
-	if !cfg.NamesOnlyEtcd() {
+	if !cfg.HasEtcdWithoutStorageType() {
 		return
 	}
 	if datadir.Used(cfg.Cluster.DataDir) {

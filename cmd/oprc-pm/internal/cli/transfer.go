@@ -88,7 +88,7 @@ func (p *Env) WithBackup(ctx context.Context, from string, fn func(io.Reader) er
 		return errors.Join(fn(file), file.Close())
 	}
 	return p.WithClient(func(c *client.Client) error {
-		response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, SnapshotStall)
+		response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.APIPath("cluster", "snapshot")}, SnapshotStall)
 		if err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ func (c *Chain) serveControl(life context.Context) error {
 			})
 		}
 		route(http.MethodDelete, "uplink", s.uplink.cut, "has no uplink; the control plane notices that within seconds")
-		route(http.MethodPut, "uplink", s.uplink.mend, "has its uplink again")
+		route(http.MethodPut, "uplink", s.uplink.restore, "has its uplink again")
 		route(http.MethodDelete, "disk", s.cluster.ReplaceDisk, "has lost its objects, and starts with an empty disk")
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {

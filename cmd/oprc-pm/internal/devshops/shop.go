@@ -37,7 +37,7 @@ func (c *Chain) start(life context.Context, api *client.Client, s *shop, isKnown
 		return err
 	}
 	cfg := agent.Config{
-		Cluster: s.name, Version: cli.Version(), Servers: api.Servers(), Token: agent.LastToken(s.dir), CRM: crm, Dir: s.dir, Logger: c.cfg.Logger,
+		Cluster: s.name, Version: cli.Version(), Servers: api.Servers(), Token: agent.LastToken(s.dir), CRMAddr: crm, Dir: s.dir, Logger: c.cfg.Logger,
 		Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if addr == crm {
 				return new(net.Dialer).DialContext(ctx, network, addr)
@@ -55,11 +55,11 @@ func (c *Chain) start(life context.Context, api *client.Client, s *shop, isKnown
 			return err
 		}
 	}
-	if cfg.Modules, err = s.listenForModules(life); err != nil {
+	if cfg.ModuleListener, err = s.listenForModules(life); err != nil {
 		return err
 	}
 	if cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: s.path("kubeconfig"), NoProxy: true}); err != nil {
-		return errors.Join(err, cfg.Modules.Close())
+		return errors.Join(err, cfg.ModuleListener.Close())
 	}
 	c.run("the agent of "+s.name, func() error { return agent.Run(life, cfg) })
 	return nil
@@ -67,7 +67,7 @@ func (c *Chain) start(life context.Context, api *client.Client, s *shop, isKnown
 
 // startCluster serves a shop's Kubernetes and its CRM, and returns the CRM's address.
 func (c *Chain) startCluster(life context.Context, s *shop) (string, error) {
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: c.cfg.Second})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: c.cfg.Second})
 	save, err := sim.KeepPlatform(platform, s.dir, c.cfg.Logger)
 	if err != nil {
 		return "", err

@@ -140,7 +140,7 @@ func publishPrices(ctx context.Context, api *client.Client) error {
 	}
 	table, err := sheet.Convert([]byte(examples.Prices), sheet.Options{ID: "p-{sku}"})
 	if err == nil {
-		_, _, err = api.PublishObjects(ctx, till, prices, client.Publishing{File: table.Lines})
+		_, _, err = api.PublishObjects(ctx, till, prices, client.PublishRequest{File: table.Lines})
 	}
 	return err
 }

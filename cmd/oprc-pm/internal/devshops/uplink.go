@@ -10,8 +10,8 @@ import (
 
 // uplink carries an agent's tunnel. The agent keeps running while it is cut.
 type uplink struct {
-	// mended wakes the dial that waits.
-	mended chan struct{}
+	// restored wakes the dial that waits.
+	restored chan struct{}
 
 	// mu guards what follows. An agent has only one tunnel at a time.
 	mu     sync.Mutex
@@ -19,7 +19,7 @@ type uplink struct {
 	tunnel net.Conn
 }
 
-func newUplink() *uplink { return &uplink{mended: make(chan struct{}, 1)} }
+func newUplink() *uplink { return &uplink{restored: make(chan struct{}, 1)} }
 
 // dial hangs while the uplink is cut, as on a dead line.
 func (u *uplink) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -29,7 +29,7 @@ func (u *uplink) dial(ctx context.Context, network, addr string) (net.Conn, erro
 			return conn, err
 		}
 		_ = conn.Close() // nothing was sent
-		if !wait.On(ctx, u.mended) {
+		if !wait.On(ctx, u.restored) {
 			return nil, ctx.Err()
 		}
 	}
@@ -52,9 +52,9 @@ func (u *uplink) cut() {
 	}
 }
 
-func (u *uplink) mend() {
+func (u *uplink) restore() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.isCut = false
-	wait.Wake(u.mended)
+	wait.Wake(u.restored)
 }

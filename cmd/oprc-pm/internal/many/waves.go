@@ -15,8 +15,8 @@ working site that already has the image counts as passed.
 
 `
 
-// mostUnchanged is how many well clusters must fail, before any has passed, to show that the change is at fault.
-const mostUnchanged = 3
+// maxUnchanged is how many well clusters must fail, before any has passed, to show that the change is at fault.
+const maxUnchanged = 3
 
 // harmlessError is a failure that has made its cluster no worse.
 type harmlessError struct {
@@ -78,7 +78,7 @@ func (e *evidence) add(cluster string, err error) {
 }
 
 func (e *evidence) mustStop() bool {
-	return e.hasHarmed || !e.hasPassed && e.unchanged >= mostUnchanged
+	return e.hasHarmed || !e.hasPassed && e.unchanged >= maxUnchanged
 }
 
 // HasPassed reports whether the change works in some cluster.

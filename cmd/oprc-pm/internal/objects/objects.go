@@ -55,7 +55,7 @@ func (p commands) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Comma
 // wait that long for a frozen server before it tried the next.
 func findServer(ctx context.Context, c *client.Client, key string) (err error) {
 	if len(c.Servers()) > 1 {
-		_, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource(client.Deployments, key)})
+		_, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.APIPath(client.Deployments, key)})
 	}
 	return err
 }

@@ -135,7 +135,7 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	d, err := c.GetDeployment(ctx, key)
 	var backups []model.ObjectBackup
 	var warnings []string
-	if err == nil || client.NotFound(err) {
+	if err == nil || client.IsNotFound(err) {
 		backups, warnings, err = chosenBackups(ctx, c, key, choice)
 	}
 	if err != nil {
@@ -236,7 +236,7 @@ func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 
 // fetchBackup downloads the whole backup of an import into a temporary file.
 func (p commands) fetchBackup(ctx context.Context, c *client.Client, im *objectImport) (*os.File, error) {
-	if _, err := c.GetDeployment(ctx, im.key); client.NotFound(err) {
+	if _, err := c.GetDeployment(ctx, im.key); client.IsNotFound(err) {
 		return nil, p.importStopped(ctx, im, "written", fmt.Errorf("%w; apply it first, because a backup has only its objects", err))
 	}
 	file, err := p.namelessFile()

@@ -186,7 +186,7 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 			return fmt.Sprintf("%s exported, %s", model.Counted(int(e.count.Load()), "object"), humanize.IBytes(e.bytes.Load()))
 		})()
 	}
-	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.NotFound(err)) {
+	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.IsNotFound(err)) {
 		return err
 	}
 	body, err := e.open(ctx, c)

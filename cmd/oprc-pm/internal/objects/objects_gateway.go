@@ -13,14 +13,14 @@ import (
 
 // copyThroughGateway is objects copy with --gateway.
 func (p commands) copyThroughGateway(ctx context.Context, from, to string, pairs [][2]objects.Partition, gateway string, overwrite bool) error {
-	g := objects.Gateway{URL: gateway, Client: &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: objects.Parallel}}}
+	g := objects.Gateway{URL: gateway, Client: &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: objects.CopyConcurrency}}}
 	defer g.Client.CloseIdleConnections()
-	count, sample, told := map[objects.Outcome]int{}, map[objects.Outcome]string{}, time.Now()
+	count, sample, told := map[objects.CopyOutcome]int{}, map[objects.CopyOutcome]string{}, time.Now()
 	tally := func() string {
-		return fmt.Sprintf("%s copied, %d there already", model.Counted(count[objects.Copied], "object"), count[objects.Equal])
+		return fmt.Sprintf("%s copied, %d there already", model.Counted(count[objects.Copied], "object"), count[objects.AlreadyEqual])
 	}
 	for i, pair := range pairs {
-		if err := g.Copy(ctx, pair[0], pair[1], overwrite, func(id string, o objects.Outcome, cause error) {
+		if err := g.Copy(ctx, pair[0], pair[1], overwrite, func(id string, o objects.CopyOutcome, cause error) {
 			count[o]++
 			sample[o] = id
 			if cause != nil {
@@ -40,12 +40,12 @@ func (p commands) copyThroughGateway(ctx context.Context, from, to string, pairs
 	p.Printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
 	var errs []error
 	for outcome, why := range []string{
-		objects.Differs:    "the target has another value; --overwrite replaces it",
-		objects.Mismatch:   "the target has entries that the source lacks, or has deleted the id; copy into a new collection",
-		objects.Unreadable: "the gateway lists it and does not return it; repeat the command if it was just deleted, or else copy without --gateway",
-		objects.Refused:    "the gateway refuses it; copy without --gateway, which also takes large objects",
+		objects.TargetDiffers:    "the target has another value; --overwrite replaces it",
+		objects.ReadBackMismatch: "the target has entries that the source lacks, or has deleted the id; copy into a new collection",
+		objects.SourceUnreadable: "the gateway lists it and does not return it; repeat the command if it was just deleted, or else copy without --gateway",
+		objects.GatewayRefused:   "the gateway refuses it; copy without --gateway, which also takes large objects",
 	} {
-		if o := objects.Outcome(outcome); why != "" && count[o] > 0 {
+		if o := objects.CopyOutcome(outcome); why != "" && count[o] > 0 {
 			errs = append(errs, fmt.Errorf("%s not copied, such as %q: %s", model.Counted(count[o], "object"), sample[o], why))
 		}
 	}

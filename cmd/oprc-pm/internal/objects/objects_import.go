@@ -234,7 +234,7 @@ func (p commands) sendObjects(ctx context.Context, c *client.Client, im *objectI
 }
 
 // check reads a whole file, and returns its first fault.
-func (im *objectImport) check(ctx context.Context, file *os.File, collections []model.ObjectCollection) (objects.Checked, error) {
+func (im *objectImport) check(ctx context.Context, file *os.File, collections []model.ObjectCollection) (objects.FileSummary, error) {
 	checked, err := objects.CheckFile(im.text(ctx, file), collections)
 	if err != nil {
 		return checked, fmt.Errorf("%s: %w", im.source, withEncodingAdvice(err))
@@ -247,7 +247,7 @@ func (im *objectImport) check(ctx context.Context, file *os.File, collections []
 func (im *objectImport) send(ctx context.Context, c *client.Client, lines []byte) error {
 	for attempt := 1; ; attempt++ {
 		var result model.ImportResult
-		err := objects.Outlast(ctx, func() (err error) {
+		err := objects.RetryWhileDisconnected(ctx, func() (err error) {
 			result, err = c.ImportObjects(ctx, im.key, im.cluster, lines, im.overwrite)
 			return err
 		})

@@ -136,8 +136,8 @@ func (o *publishing) check() error {
 	return nil
 }
 
-func (o *publishing) asked(file []byte, dryRun bool) client.Publishing {
-	return client.Publishing{File: file, Selector: strings.Join(o.selectors, ","), MaxChange: o.limits, Allow: o.allowed, AllSites: o.allSites, DryRun: dryRun}
+func (o *publishing) asked(file []byte, dryRun bool) client.PublishRequest {
+	return client.PublishRequest{File: file, Selector: strings.Join(o.selectors, ","), MaxChange: o.limits, Allow: o.allowed, AllSites: o.allSites, DryRun: dryRun}
 }
 
 func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishing) error {
@@ -212,7 +212,7 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 	send := func(dryRun bool) (model.PublishResult, error) {
 		result, warnings, err := c.PublishObjects(ctx, o.key, o.name, o.asked(file.Lines, dryRun))
 		refused := mistakesOf(err)
-		if len(refused) > 0 && len(file.Doubts) > 0 { // only a result tells which doubts are new
+		if len(refused) > 0 && len(file.Warnings) > 0 { // only a result tells which doubts are new
 			again := o.asked(file.Lines, true)
 			again.Allow = slices.Clone(again.Allow)
 			for _, m := range refused {
@@ -223,7 +223,7 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 		if err != nil {
 			return result, fmt.Errorf("publish %s: %w", o.files[0], err)
 		}
-		mistakes, notes := sortDoubts(file.Doubts, &result)
+		mistakes, notes := sortDoubts(file.Warnings, &result)
 		if !hasNoted {
 			hasNoted = true
 			p.printNotes(name, doubtTexts(notes))
@@ -237,7 +237,7 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 		}
 		return result, nil
 	}
-	result, err := p.previewAndSend(ctx, o, len(file.Doubts) > 0, send)
+	result, err := p.previewAndSend(ctx, o, len(file.Warnings) > 0, send)
 	if err != nil {
 		return err
 	}

@@ -188,7 +188,7 @@ func requestShown(ctx context.Context, c *client.Client, shown model.ObjectResto
 
 func restorePreview(r model.ObjectRestore, now time.Time) string {
 	if r.Mends {
-		return mendPreview(r)
+		return recoveryPreview(r)
 	}
 	var text strings.Builder
 	b, claim := r.Backup, cli.Cell(r.Claim)
@@ -287,7 +287,7 @@ func (p commands) awaitNewClaim(ctx context.Context, c *client.Client, r model.O
 
 func (p commands) printRestored(r model.ObjectRestore) {
 	if r.Mends {
-		p.printMended(r)
+		p.printRecovered(r)
 		return
 	}
 	if r.Step == model.RestoreCanceled {

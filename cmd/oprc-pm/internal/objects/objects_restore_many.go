@@ -127,7 +127,7 @@ func (p commands) requestRestores(ctx context.Context, c *client.Client, o objec
 		return ctx.Err() // otherwise the group's result says why
 	}
 	if o.backup == model.LostBackup {
-		p.previewMends(g, previews.all())
+		p.previewRecoveries(g, previews.all())
 	} else {
 		p.previewRestores(o, g, previews.all())
 	}

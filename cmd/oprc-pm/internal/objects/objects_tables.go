@@ -56,7 +56,7 @@ func (p commands) printNotes(name string, notes []string) {
 
 // sortDoubts makes a mistake of each doubt about an entry or an id that is new, and a note of the others. So a first
 // mistake is refused, and a job that has run before goes on.
-func sortDoubts(doubts []sheet.Doubt, r *model.PublishResult) (mistakes []model.Mistake, notes []sheet.Doubt) {
+func sortDoubts(doubts []sheet.Warning, r *model.PublishResult) (mistakes []model.Mistake, notes []sheet.Warning) {
 	isFirst := r.Version == 1 && !r.Unchanged
 	isCompared := r.New < r.Objects || r.Dropped > 0 // otherwise the former file is gone
 	for _, d := range doubts {
@@ -74,7 +74,7 @@ func sortDoubts(doubts []sheet.Doubt, r *model.PublishResult) (mistakes []model.
 }
 
 // doubtTexts describes the first ten, and counts the others.
-func doubtTexts(doubts []sheet.Doubt) (texts []string) {
+func doubtTexts(doubts []sheet.Warning) (texts []string) {
 	const most = 10
 	for _, d := range doubts[:min(len(doubts), most)] {
 		texts = append(texts, d.Text)
@@ -95,7 +95,7 @@ func (p commands) spoolTable(im *objectImport, text io.Reader) (*os.File, error)
 	if err != nil {
 		return nil, err
 	}
-	p.printNotes(im.source, doubtTexts(converted.Doubts))
+	p.printNotes(im.source, doubtTexts(converted.Warnings))
 	im.encoding = fileEncoding{} // the lines are UTF-8
 	return p.spool(im.source, bytes.NewReader(converted.Lines))
 }

@@ -98,9 +98,9 @@ kubectl --kubeconfig kubeconfig config set-context --current --user %[3]s --name
 	case !isInsideKubernetes(cluster.BaseURL):
 		p.Errorf("\nThe CRM's port stays open to every pod, because the cluster's URL does not show where the nodes run.\nSee Close the CRM's port in docs/security.md.\n")
 	case elsewhere:
-		p.Printf("---\n%s", kube.NodesPolicyYAML(cluster.Name, namespace, home))
+		p.Printf("---\n%s", kube.CRMNetworkPolicyYAML(cluster.Name, namespace, home))
 	default:
-		p.Printf("---\n%s", kube.NodesPolicyYAML(cluster.Name, namespace, ""))
+		p.Printf("---\n%s", kube.CRMNetworkPolicyYAML(cluster.Name, namespace, ""))
 		p.Errorf("\nThe NetworkPolicy admits pods with the label of the nodes from every namespace.\nTo admit only their own, name it with --service-account NAMESPACE/NAME.\n")
 	}
 }

@@ -126,7 +126,7 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	}
 	chosen := cmp.Or(m.URL, defaults.URL)
 	url, image := cmp.Or(chosen, p.Servers[0]), cmp.Or(m.Image, defaults.Image)
-	switch loopback, err := agent.CheckServer(url); {
+	switch loopback, err := agent.ValidateServerURL(url); {
 	case chosen == "" && (loopback || err != nil):
 		return cli.Usagef("a site can't use the address in --server: give the https:// URL at which it reaches the control plane with --public-url, or set agents.url on the nodes")
 	case err != nil:
@@ -136,7 +136,7 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	}
 	trying, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
-	if err := agent.Try(trying, url, []byte(defaults.Authorities)); err != nil {
+	if err := agent.CheckReachable(trying, url, []byte(defaults.Authorities)); err != nil {
 		p.Errorf("warning: an agent on this machine could not connect to %s: %v\n", url, err)
 	}
 	if defaults.HasConsented {

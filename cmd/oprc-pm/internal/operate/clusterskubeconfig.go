@@ -47,8 +47,8 @@ the control plane.`,
 			case token == "":
 				return cli.Usagef("kubectl needs an admin's token, and nodes with auth.mode: enforce; run oprc-pm login, or set OPRC_TOKEN_FILE")
 			case p.Getenv("KUBERNETES_EXEC_INFO") != "": // kubectl sets it for its plugins
-				if site := p.Getenv(kube.SiteVariable); site != "" {
-					token = identity.ForSite(site, token)
+				if site := p.Getenv(kube.SiteEnvVar); site != "" {
+					token = identity.AddSitePrefix(site, token)
 				}
 				return json.NewEncoder(p.Out).Encode(kube.ExecCredential(token))
 			}
@@ -84,7 +84,7 @@ func (p commands) printKubeconfig(ctx context.Context, c *client.Client) (err er
 
 // versionRequest is a short question for a site's Kubernetes.
 func versionRequest(site string) client.Request {
-	return client.Request{Method: http.MethodGet, Path: client.Resource(client.Clusters, site, "kubernetes", "version"), Once: true}
+	return client.Request{Method: http.MethodGet, Path: client.APIPath(client.Clusters, site, "kubernetes", "version"), NoRetry: true}
 }
 
 // credentialPlugin returns the command that finds the present token again, from any folder.

@@ -14,7 +14,7 @@ import (
 )
 
 func (p commands) cordonCommand() *cobra.Command {
-	return p.clusterActionCommand(client.Cordon, &cobra.Command{
+	return p.clusterActionCommand(client.ActionCordon, &cobra.Command{
 		Use:   "cordon CLUSTER...",
 		Short: "Stop placing new units in clusters",
 		Long: `Mark clusters so that no new units are placed in them. Existing units stay and are still
@@ -25,7 +25,7 @@ restarts. Use uncordon to lift it.`,
 }
 
 func (p commands) uncordonCommand() *cobra.Command {
-	return p.clusterActionCommand(client.Uncordon, &cobra.Command{
+	return p.clusterActionCommand(client.ActionUncordon, &cobra.Command{
 		Use:   "uncordon CLUSTER...",
 		Short: "Use clusters again after cordon or drain",
 		Long: `Lift a cordon or a drain. Deployments that name the cluster move back to it. Other
@@ -36,7 +36,7 @@ deployments stay where they were moved to.`,
 
 func (p commands) drainCommand() *cobra.Command {
 	var wait time.Duration
-	cmd := p.clusterActionCommand(client.Drain, &cobra.Command{
+	cmd := p.clusterActionCommand(client.ActionDrain, &cobra.Command{
 		Use:   "drain CLUSTER...",
 		Short: "Move deployments out of clusters",
 		Long: `Cordon clusters and move their deployments to other clusters. The new unit runs

@@ -184,7 +184,7 @@ func (p commands) tellDepartures(ctx context.Context, c *client.Client, changed 
 			continue
 		}
 		units, err := c.ListUnits(ctx, d.Key)
-		if err != nil && !client.NotFound(err) {
+		if err != nil && !client.IsNotFound(err) {
 			return false, fmt.Errorf("list the units of deployment/%s: %w", d.Key, err)
 		}
 		for _, cluster := range unfit {
@@ -194,7 +194,7 @@ func (p commands) tellDepartures(ctx context.Context, c *client.Client, changed 
 		}
 	}
 	p.Tell(effects.Lines(false))
-	return effects.SomeLeave(), nil
+	return effects.AnyDeploymentLeaves(), nil
 }
 
 func (p commands) storeLabels(ctx context.Context, c *client.Client, changed relabelled) error {

@@ -71,8 +71,8 @@ is stuck.`,
 	flags.StringVar(&o.fromBackup, "from-backup", "", "start from the backup in `FILE`")
 	flags.StringVar(&o.fromExport, "from-export", "", "start from the export in `FILE`")
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
-	flags.DurationVar(&o.unitStart, "unit-start", defaults.ToRunning, "how long a unit takes to come up")
-	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step, not counting waits for windows")
+	flags.DurationVar(&o.unitStart, "unit-start", defaults.UnitStartupTime, "how long a unit takes to come up")
+	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.StepTimeout, "maximum simulated time for each step, not counting waits for windows")
 	cli.UncheckedOutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
 		cli.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))
@@ -123,7 +123,7 @@ func (p commands) rehearse(ctx context.Context, o rehearseOptions) error {
 		return fmt.Errorf("rehearse: %w%s", err, apply.ForceHint(err, o.force))
 	}
 	err = p.PrintReport(o.output, report, func() { p.printRehearsal(report, o.output == cli.OutputWide) })
-	return cmp.Or(err, cli.ExitIf(report.Harm, cli.ExitFailure))
+	return cmp.Or(err, cli.ExitIf(report.Harmful, cli.ExitFailure))
 }
 
 // locateForRehearsal gives the modules in the files the URLs that apply would give them.
@@ -153,7 +153,7 @@ func (o rehearseOptions) check() error {
 
 func (p commands) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
 	cfg := rehearse.DefaultConfig()
-	cfg.ToRunning, cfg.Ahead = o.unitStart, o.lookAhead
+	cfg.UnitStartupTime, cfg.StepTimeout = o.unitStart, o.lookAhead
 	if o.config == "" {
 		return cfg, nil
 	}
@@ -180,7 +180,7 @@ const progressEvery = 2 * time.Second
 // rehearsal, because time is simulated inside it.
 func (p commands) runRehearsal(ctx context.Context, state *rehearse.State, cfg rehearse.Config, plan rehearse.Plan) (rehearse.Report, error) {
 	var stage atomic.Pointer[string]
-	cfg.Tell = func(step string, passed time.Duration) {
+	cfg.OnProgress = func(step string, passed time.Duration) {
 		text := fmt.Sprintf("%s: %s later", step, cli.HumanDuration(passed))
 		stage.Store(&text)
 	}

@@ -84,7 +84,7 @@ func (p commands) readableState(ctx context.Context) (*rehearse.State, error) {
 	for _, info := range infos {
 		group.Go(func() error {
 			cluster, err := c.GetCluster(ctx, info.Name)
-			if client.NotFound(err) {
+			if client.IsNotFound(err) {
 				return nil // deleted since it was listed
 			}
 			units, _, unread := c.ListClusterUnits(ctx, info.Name, nil)

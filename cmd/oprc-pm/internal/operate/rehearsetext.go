@@ -19,7 +19,7 @@ func (p commands) printRehearsal(r rehearse.Report, all bool) {
 	for _, s := range r.Steps {
 		took := time.Duration(s.Seconds * float64(time.Second))
 		switch {
-		case !s.Rested:
+		case !s.Settled:
 			p.Printf("%s: units are still changing at the end of the simulated time (--look-ahead)\n", s.Step)
 		case len(s.Units) == 0:
 			p.Printf("%s: no unit changes\n", s.Step)
@@ -45,10 +45,10 @@ func (p commands) printRehearsal(r rehearse.Report, all bool) {
 			p.Printf("  the failover brake was on for a while\n")
 		case rehearse.BrakeOff:
 		}
-		if len(s.Objects) > 0 {
+		if len(s.LostObjects) > 0 {
 			p.Printf("\n  objects are lost:\n")
 			objects := cli.Table{Header: []string{"DEPLOYMENT", "CLUSTER", "ID", "WHY"}}
-			for _, o := range s.Objects {
+			for _, o := range s.LostObjects {
 				objects.Rows = append(objects.Rows, []string{cli.Cell(o.Deployment), cli.Cell(o.Cluster), cli.Cell(o.Unit), cli.Cell(o.Reason)})
 			}
 			p.printSome(objects, all)
@@ -61,7 +61,7 @@ func (p commands) printRehearsal(r rehearse.Report, all bool) {
 // printOutcome prints the final state.
 func (p commands) printOutcome(r rehearse.Report, all bool) {
 	short := cli.Table{Header: []string{"DEPLOYMENT", "RUNS IN", "SINCE BEFORE", "WHY"}}
-	for _, d := range r.Short {
+	for _, d := range r.Shortages {
 		places := strconv.Itoa(d.Running) + " of " + strconv.Itoa(d.Wanted)
 		short.Rows = append(short.Rows, []string{cli.Cell(d.Deployment), places, cli.YesNo(d.Before), cli.Cell(d.Reason)})
 	}
@@ -86,7 +86,7 @@ func (p commands) printOutcome(r rehearse.Report, all bool) {
 		p.printSome(stuck, all)
 		p.Printf("\n")
 	}
-	if r.Harm {
+	if r.Harmful {
 		p.Printf("This does harm: %s.\n", harmText(r))
 	} else {
 		p.Printf("This does no harm.\n")
@@ -124,7 +124,7 @@ func (p commands) printSome(t cli.Table, all bool) {
 // harmText sums up the harm that the tables above it show.
 func harmText(r rehearse.Report) string {
 	short, stuck, losing, restless := 0, map[string]bool{}, false, false
-	for _, d := range r.Short {
+	for _, d := range r.Shortages {
 		if !d.Before {
 			short++
 		}
@@ -135,7 +135,7 @@ func harmText(r rehearse.Report) string {
 		}
 	}
 	for _, s := range r.Steps {
-		losing, restless = losing || len(s.Objects) > 0, restless || !s.Rested
+		losing, restless = losing || len(s.LostObjects) > 0, restless || !s.Settled
 	}
 	var parts []string
 	for _, harm := range []struct {

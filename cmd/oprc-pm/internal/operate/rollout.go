@@ -24,7 +24,7 @@ func (p commands) rolloutCommand() *cobra.Command {
 		Example: `  oprc-pm rollout status Record --wait
   oprc-pm rollout undo Record`,
 	})
-	cmd.AddCommand(progress.RolloutStatusCommand(p.Env), p.rolloutActionCommand(client.Pause), p.rolloutActionCommand(client.Resume),
+	cmd.AddCommand(progress.RolloutStatusCommand(p.Env), p.rolloutActionCommand(client.ActionPause), p.rolloutActionCommand(client.ActionResume),
 		p.rolloutHistoryCommand(), p.rolloutUndoCommand(), p.rolloutRestartCommand())
 	return cmd
 }
@@ -41,7 +41,7 @@ the deployment changes again. Use resume to continue. For a member of a group
 (rollout.group), the pause covers all members.`,
 		Example: `  oprc-pm rollout pause Record`,
 	}
-	if action == client.Resume {
+	if action == client.ActionResume {
 		cmd = &cobra.Command{
 			Use:   "resume DEPLOYMENT...",
 			Short: "Resume paused rollouts, retry failed ones, or approve a canary",
@@ -100,7 +100,7 @@ type rolloutAction struct {
 	lose, now bool
 }
 
-func (a rolloutAction) mayApprove() bool { return a.name == client.Resume && !a.lose && !a.now }
+func (a rolloutAction) mayApprove() bool { return a.name == client.ActionResume && !a.lose && !a.now }
 
 // actOnRollouts acts once on each group, because a second resume could approve what the first has only let through.
 func (p commands) actOnRollouts(ctx context.Context, c *client.Client, keys []string, a rolloutAction) (applied []progress.Applied, _ error) {
@@ -112,7 +112,7 @@ func (p commands) actOnRollouts(ctx context.Context, c *client.Client, keys []st
 		case !slices.Contains(covered, key):
 			result, err = p.actOnRollout(ctx, c, key, a)
 			covered = append(covered, result.Members...)
-			if a.name == client.Resume && result.Revision == 0 { // an approval has a revision
+			if a.name == client.ActionResume && result.Revision == 0 { // an approval has a revision
 				resumed = append(resumed, coveredBy(key, result)...)
 			}
 		case a.lose:
@@ -203,7 +203,7 @@ func (p commands) approve(ctx context.Context, c *client.Client, key string, rev
 
 // liftWindows lets the present rollout of a deployment change clusters outside their windows.
 func (p commands) liftWindows(ctx context.Context, c *client.Client, key string) error {
-	result, err := c.ActOnDeployment(ctx, key, client.LiftWindows, client.WriteOptions{})
+	result, err := c.ActOnDeployment(ctx, key, client.ActionLiftWindows, client.WriteOptions{})
 	subject := subjectOf(key, result.Group, result.Members)
 	switch {
 	case err != nil:
@@ -247,7 +247,7 @@ func frozenClustersOf(ctx context.Context, c *client.Client, keys []string) (fro
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
 // confirmation only if the change needed the permission: most changes lose no objects.
 func (p commands) loseObjects(ctx context.Context, c *client.Client, key string) (client.WriteResult, error) {
-	result, err := c.ActOnDeployment(ctx, key, client.LoseObjects, client.WriteOptions{})
+	result, err := c.ActOnDeployment(ctx, key, client.ActionLoseObjects, client.WriteOptions{})
 	if err != nil {
 		return result, fmt.Errorf("let deployment/%s lose objects: %w", key, err)
 	}

@@ -30,7 +30,7 @@ type restartOptions struct {
 
 func (p commands) rolloutRestartCommand() *cobra.Command {
 	var o restartOptions
-	cmd := p.rolloutActionCommand(client.Restart)
+	cmd := p.rolloutActionCommand(client.ActionRestart)
 	cmd.Use, cmd.Short = "restart DEPLOYMENT...", "Restart functions, or data grids that are on volumes"
 	cmd.Long = `With --functions, replace the pods of the functions in all clusters, so that they read
 their Secrets again. This works for any class. An old pod serves until its successor is
@@ -153,7 +153,7 @@ func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys [
 // begin asks for the restart, and returns why clusters did not accept it. The request may be sent
 // twice, because a second restart does no harm.
 func (r *functionRestart) begin(ctx context.Context, key string) (failures []string, _ error) {
-	restart, err := client.Answer[model.FunctionRestart](ctx, r.c, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions), Query: r.query})
+	restart, err := client.DoAndDecode[model.FunctionRestart](ctx, r.c, client.Request{Method: http.MethodPost, Path: client.APIPath(client.Deployments, key, client.ActionRestartFunctions), Query: r.query})
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +212,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 
 // look reads how far a deployment is. A cluster that can't tell now may be able to later.
 func (r *functionRestart) look(ctx context.Context, key string) error {
-	restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), r.query)
+	restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.APIPath(client.Deployments, key, client.ActionRestartFunctions), r.query)
 	if err != nil {
 		return err
 	}

@@ -114,11 +114,11 @@ func (r *gridRestart) awaitPull(ctx context.Context) error {
 }
 
 func (r *gridRestart) options() client.WriteOptions {
-	return client.WriteOptions{Cluster: r.place.cluster, Force: r.force, Prepared: r.plan.Image}
+	return client.WriteOptions{Cluster: r.place.cluster, Force: r.force, PreparedImage: r.plan.Image}
 }
 
 func (r *gridRestart) restart(ctx context.Context) (client.WriteResult, error) {
-	result, err := r.c.ActOnDeployment(ctx, r.place.key, client.Restart, r.options())
+	result, err := r.c.ActOnDeployment(ctx, r.place.key, client.ActionRestart, r.options())
 	if err != nil {
 		return result, fmt.Errorf("restart deployment/%s: %w", r.place.key, err)
 	}

@@ -57,7 +57,7 @@ func (m manyRestarts) restart(ctx context.Context, r *gridRestart) error {
 		unprepared = r.prepare(ctx, m.ifDue)
 	}
 	if errors.Is(unprepared, many.ErrNotDue) {
-		return m.judgeSkipped(ctx, r)
+		return m.checkSkipped(ctx, r)
 	}
 	if err := m.g.EarlierHarm(); err != nil {
 		return fmt.Errorf("not restarted, because %w", err)
@@ -105,9 +105,9 @@ func (m manyRestarts) sickness(ctx context.Context, r *gridRestart, units []mode
 	return r.call(ctx, m.check)
 }
 
-// judgeSkipped looks at a site that has the images already. Nothing records whether it was sick before it got them. So
+// checkSkipped looks at a site that has the images already. Nothing records whether it was sick before it got them. So
 // if it fails, they are suspect, unless they work at another site.
-func (m manyRestarts) judgeSkipped(ctx context.Context, r *gridRestart) error {
+func (m manyRestarts) checkSkipped(ctx context.Context, r *gridRestart) error {
 	if m.g.HasPassed() {
 		return many.ErrNotDue
 	}

@@ -81,7 +81,7 @@ func readRevisions(ctx context.Context, c *client.Client, key string) (model.Dep
 		switch {
 		case err == nil:
 			members[member] = revisions
-		case member == key || !client.NotFound(err): // another member may have been deleted just now
+		case member == key || !client.IsNotFound(err): // another member may have been deleted just now
 			return d, nil, err
 		}
 	}

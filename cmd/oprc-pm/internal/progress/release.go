@@ -29,7 +29,7 @@ func readMembers(ctx context.Context, c *client.Client, d model.Deployment, inde
 
 // readRelease reads a deployment and the other members of its group. It returns the index that it has read.
 func readRelease(ctx context.Context, c *client.Client, key string, query url.Values) (release, uint64, error) {
-	raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), query)
+	raw, meta, err := c.GetRaw(ctx, client.APIPath(client.Deployments, key), query)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -57,7 +57,7 @@ func (p commands) rolloutStatus(ctx context.Context, c *client.Client, key strin
 	}
 	p.Printf("%s\n", rolloutLine(rel, revision))
 	p.printWaves(ctx, c, rel.lead())
-	for _, line := range revisiontext.Aftermath(rel.lead()) {
+	for _, line := range revisiontext.ResultNotes(rel.lead()) {
 		p.Printf("  %s\n", line)
 	}
 	for _, f := range rel.findings(func(d model.Deployment) []string { return append(doubts(d), restarting(ctx, c, d)...) }) {
@@ -107,7 +107,7 @@ func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model
 		return nil
 	}
 	units, err := c.ListUnits(ctx, d.Key)
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	for _, u := range units {

@@ -129,7 +129,7 @@ func (r *rollout) look(ctx context.Context) error {
 	r.exclude(func(string) bool { return true }) // they may be gone by now
 	clear(r.groups)
 	for i, key := range r.order {
-		raw, meta, err := r.c.GetRaw(ctx, client.Resource(client.Deployments, key), fresh)
+		raw, meta, err := r.c.GetRaw(ctx, client.APIPath(client.Deployments, key), fresh)
 		if err != nil {
 			return fmt.Errorf("wait for deployment/%s: %w", key, err)
 		}
@@ -165,7 +165,7 @@ func (r *rollout) note(d model.Deployment) {
 }
 
 func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values) error {
-	units, err := client.ListAll[model.UnitStatus](ctx, r.c, client.Resource(client.Deployments, key, "units"), fresh)
+	units, err := client.ListAll[model.UnitStatus](ctx, r.c, client.APIPath(client.Deployments, key, "units"), fresh)
 	if err != nil {
 		return fmt.Errorf("wait for deployment/%s: %w", key, err)
 	}

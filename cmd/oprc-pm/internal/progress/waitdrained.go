@@ -122,7 +122,7 @@ func (w *drainWait) stuck(ctx context.Context) ([]string, error) {
 // staysFor returns why a deployment can't leave the cluster, or "" if it can or that is unknown.
 func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
 	planned, err := plans.Get(ctx, w.c, key)
-	if client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable {
+	if client.IsNotFound(err) || model.CodeOf(err) == model.CodeUnavailable {
 		return "", nil
 	}
 	if err != nil {

@@ -21,7 +21,7 @@ func WaitHealthy(ctx context.Context, env *cli.Env, c *client.Client, name strin
 	var cluster model.Cluster
 	said := ""
 	err := follow(ctx, c, 0, []storage.Kind{storage.KindClusterHealth, storage.KindCluster}, func(index uint64) (bool, uint64, error) {
-		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Clusters, name),
+		raw, meta, err := c.GetRaw(ctx, client.APIPath(client.Clusters, name),
 			url.Values{"min_index": {cli.UintText(index)}, "consistency": {"stale"}}) // stale, so that the response carries its own index even when index is 0
 		if err != nil {
 			return false, 0, err

@@ -21,7 +21,7 @@ func restarting(ctx context.Context, c *client.Client, d model.Deployment) (line
 	if d.RolloutStatus == nil || d.RolloutStatus.Phase != model.RolloutComplete || d.DeletionRequestedAt != nil {
 		return nil
 	}
-	restart, _ := client.Get[model.FunctionRestart](ctx, c, client.Resource(client.Deployments, d.Key, client.RestartFunctions), nil)
+	restart, _ := client.Get[model.FunctionRestart](ctx, c, client.APIPath(client.Deployments, d.Key, client.ActionRestartFunctions), nil)
 	for _, one := range restart.Clusters {
 		if one.OldPods {
 			lines = append(lines, "the restart of the functions is not done in "+one.Cluster+", so old pods still answer: "+cli.Message(one.Message))

@@ -163,7 +163,7 @@ func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
 		return nil
 	}
 	revisions, err := r.c.ListRevisions(ctx, d.Key)
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return fmt.Errorf("list revisions of deployment/%s: %w", d.Key, err)
 	}
 	for _, revision := range slices.Backward(revisions) {
@@ -182,7 +182,7 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 		return true, nil
 	}
 	planned, err := plans.Get(ctx, r.c, key)
-	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
+	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.IsNotFound(err) {
 		return false, fmt.Errorf("plan deployment/%s: %w", key, err)
 	}
 	if planned.Reason != "" {

@@ -41,7 +41,7 @@ func (m *missingSecrets) note(u model.UnitStatus) {
 
 // look reads the units of a deployment, as of index or later.
 func (m *missingSecrets) look(ctx context.Context, c *client.Client, key string, index uint64) error {
-	units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Deployments, key, "units"), url.Values{"min_index": {cli.UintText(index)}})
+	units, err := client.ListAll[model.UnitStatus](ctx, c, client.APIPath(client.Deployments, key, "units"), url.Values{"min_index": {cli.UintText(index)}})
 	for _, u := range units {
 		m.note(u)
 	}

@@ -212,7 +212,7 @@ func (d *deletion) tell(t show.Target, lost loss, result client.WriteResult, err
 	case errors.As(err, &foreign):
 		d.p.Errorf("%s stays: it belongs to package %s\n", name, foreign.Owner)
 		return nil
-	case client.NotFound(err) && d.o.ignoreNotFound:
+	case client.IsNotFound(err) && d.o.ignoreNotFound:
 		if d.o.cluster != "" && model.ReasonOf(err) == model.ReasonNoSuchCluster {
 			name = "cluster/" + d.o.cluster // the deployment exists
 		}
@@ -230,7 +230,7 @@ func (d *deletion) tell(t show.Target, lost loss, result client.WriteResult, err
 		d.p.Errorf("deleting %s\n", name)
 	case d.o.cluster == "":
 		d.p.Printf("%s deleted\n", name)
-	case result.Accepted: // the server's wait is over
+	case result.StillInProgress: // the server's wait is over
 		return cli.Timeoutf("after %v %s still has a unit in %s; its deletion continues", d.o.wait, name, d.o.cluster)
 	default:
 		d.p.Printf("%s deleted from cluster %s\n", name, d.o.cluster)
@@ -274,7 +274,7 @@ func (d *deletion) ending(ctx context.Context, t show.Target) ([]model.Deploymen
 		return []model.Deployment{*d.listed[t.Name]}, nil
 	}
 	deployment, err := d.c.GetDeployment(ctx, t.Name)
-	if client.NotFound(err) {
+	if client.IsNotFound(err) {
 		return []model.Deployment{{Key: t.Name}}, nil // let the delete request decide
 	}
 	return []model.Deployment{deployment}, err
@@ -371,8 +371,8 @@ func (d *deletion) left(ctx context.Context, key string) string {
 
 // waitOne waits until a deployment is gone, or is back because it was applied again.
 func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
-	raw, meta, err := d.c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {cli.UintText(d.since)}})
-	if client.NotFound(err) || err == nil && d.backAgain(raw) {
+	raw, meta, err := d.c.GetRaw(ctx, client.APIPath(client.Deployments, key), url.Values{"min_index": {cli.UintText(d.since)}})
+	if client.IsNotFound(err) || err == nil && d.backAgain(raw) {
 		return err == nil, nil
 	}
 	if err != nil {

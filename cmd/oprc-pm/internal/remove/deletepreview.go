@@ -24,7 +24,7 @@ func (d *deletion) preview(ctx context.Context, targets []show.Target) error {
 		}
 		planned, err := plans.OfDeletion(ctx, d.c, t.Kind.Collection, t.Name, d.o.cascade, d.o.force)
 		switch {
-		case client.NotFound(err) && d.o.ignoreNotFound:
+		case client.IsNotFound(err) && d.o.ignoreNotFound:
 			d.p.Printf("%s not found\n", name)
 		case model.CodeOf(err) == model.CodeConflict && len(before.gone) > 0:
 			if err := before.resolve(ctx, t, err); err != nil {

@@ -37,7 +37,7 @@ func (d *deletion) isInSet(t show.Target) bool {
 
 // deleteAll deletes the targets in order, once the server has accepted them as a whole.
 func (d *deletion) deleteAll(ctx context.Context, targets []show.Target) (err error) {
-	if err := d.judge(ctx, targets); err != nil {
+	if err := d.validate(ctx, targets); err != nil {
 		return err
 	}
 	if d.isSet {
@@ -66,15 +66,15 @@ func (d *deletion) deleteAll(ctx context.Context, targets []show.Target) (err er
 	return err
 }
 
-// judge returns the error that one of the targets in the set would meet.
-func (d *deletion) judge(ctx context.Context, targets []show.Target) error {
+// validate returns the error that one of the targets in the set would meet.
+func (d *deletion) validate(ctx context.Context, targets []show.Target) error {
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t show.Target) bool { return !d.isInSet(t) })
 	if len(targets) < 2 {
 		return nil
 	}
 	answer, err := d.sendSet(ctx, targets, true)
 	for i := 0; err == nil && i < len(targets) && !d.o.ignoreNotFound; i++ {
-		if t := &answer.Things[i]; t.Outcome == manifest.Absent {
+		if t := &answer.Items[i]; t.Outcome == manifest.DeletionNotFound {
 			return fmt.Errorf("delete %s: %w", t.ID(), errorOf(t))
 		}
 	}
@@ -104,13 +104,13 @@ func (d *deletion) deleteSet(ctx context.Context, targets []show.Target) (err er
 	}
 	answer, err := d.sendSet(ctx, targets, false)
 	for i := 0; err == nil && i < len(targets); i++ {
-		err = d.tell(targets[i], losses[i], client.WriteResult{Meta: client.Meta{Index: answer.Index}}, errorOf(&answer.Things[i]))
+		err = d.tell(targets[i], losses[i], client.WriteResult{Meta: client.Meta{Index: answer.Index}}, errorOf(&answer.Items[i]))
 	}
 	return err
 }
 
 // sendSet returns an answer with one thing for each target.
-func (d *deletion) sendSet(ctx context.Context, targets []show.Target, dryRun bool) (plans.Applied, error) {
+func (d *deletion) sendSet(ctx context.Context, targets []show.Target, dryRun bool) (plans.ApplyResult, error) {
 	var batch manifest.Batch
 	for _, t := range targets {
 		one := manifest.Deletion{Kind: manifest.KindPackage, Name: t.Name, Cascade: d.o.cascade}
@@ -125,19 +125,19 @@ func (d *deletion) sendSet(ctx context.Context, targets []show.Target, dryRun bo
 		return answer, fmt.Errorf("delete: %w (--cascade)", err)
 	case err != nil:
 		return answer, fmt.Errorf("delete: %w", err)
-	case len(answer.Things) != len(targets):
-		return answer, fmt.Errorf("delete: the answer has %d outcomes for %d resources", len(answer.Things), len(targets))
+	case len(answer.Items) != len(targets):
+		return answer, fmt.Errorf("delete: the answer has %d outcomes for %d resources", len(answer.Items), len(targets))
 	}
 	return answer, nil
 }
 
 // errorOf returns the error that the deletion of a single document has for an outcome.
-func errorOf(t *plans.Thing) error {
+func errorOf(t *plans.ItemResult) error {
 	switch t.Outcome {
-	case manifest.Absent:
+	case manifest.DeletionNotFound:
 		return model.Errorf(model.CodeNotFound, "%s does not exist", model.About(t.Kind, t.Name))
-	case manifest.Foreign:
-		return &apply.ForeignError{Owner: t.Owner}
+	case manifest.DeletionSkippedOtherPackage:
+		return &apply.ForeignError{Owner: t.OwnerPackage}
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (d *deletion) remaining(ctx context.Context) map[string]bool {
 		return nil
 	}
 	query := url.Values{"view": {"summary"}, "min_index": {cli.UintText(d.since)}}
-	listed, err := client.ListAll[model.DeploymentSummary](ctx, d.c, client.Resource(client.Deployments), query)
+	listed, err := client.ListAll[model.DeploymentSummary](ctx, d.c, client.APIPath(client.Deployments), query)
 	if err != nil {
 		return nil
 	}

@@ -87,8 +87,8 @@ func NextSteps(d model.Deployment) []string {
 	return steps
 }
 
-// Aftermath returns the lines that the status of a finished rollout lacks: why it was rolled back, and the next steps.
-func Aftermath(d model.Deployment) (lines []string) {
+// ResultNotes returns the lines that the status of a finished rollout lacks: why it was rolled back, and the next steps.
+func ResultNotes(d model.Deployment) (lines []string) {
 	if d.RolloutStatus == nil || d.RolloutStatus.Phase != model.RolloutComplete {
 		return nil
 	}

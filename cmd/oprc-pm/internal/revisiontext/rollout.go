@@ -19,8 +19,8 @@ func CurrentRevision(ctx context.Context, c *client.Client, d model.Deployment) 
 		return model.Revision{}, nil
 	}
 	number := cli.UintText(d.RolloutStatus.Revision)
-	revision, err := client.Get[model.Revision](ctx, c, client.Resource(client.Deployments, d.Key, "revisions", number), url.Values{})
-	if err != nil && !client.NotFound(err) {
+	revision, err := client.Get[model.Revision](ctx, c, client.APIPath(client.Deployments, d.Key, "revisions", number), url.Values{})
+	if err != nil && !client.IsNotFound(err) {
 		return model.Revision{}, fmt.Errorf("read revision %s of deployment/%s: %w", number, d.Key, err)
 	}
 	return revision, nil

@@ -36,15 +36,15 @@ func NewUnitFacts(c *client.Client, fresh url.Values) *UnitFacts {
 	return &UnitFacts{c: c, fresh: fresh}
 }
 
-// mostVersions is the number of units up to which RowsIn reads their versions. Each one costs a request.
-const mostVersions = 50
+// maxVersions is the number of units up to which RowsIn reads their versions. Each one costs a request.
+const maxVersions = 50
 
 // RowsIn returns the rows for the units of one cluster.
 func RowsIn(ctx context.Context, c *client.Client, cluster model.ClusterInfo, units []model.UnitStatus) []UnitRow {
 	facts := UnitFacts{c: c, clusters: map[string]model.ClusterInfo{cluster.Name: cluster}}
 	rows := make([]UnitRow, len(units))
 	for i, u := range units {
-		if rows[i].UnitStatus = u; len(units) <= mostVersions {
+		if rows[i].UnitStatus = u; len(units) <= maxVersions {
 			rows[i] = facts.rowOf(ctx, u)
 		}
 	}
@@ -55,7 +55,7 @@ func RowsIn(ctx context.Context, c *client.Client, cluster model.ClusterInfo, un
 func (f *UnitFacts) AddTo(ctx context.Context, units []json.RawMessage) error {
 	if f.clusters == nil && len(units) > 0 {
 		f.clusters = map[string]model.ClusterInfo{}
-		list, _ := f.c.ListRaw(ctx, client.Resource(client.Clusters), f.fresh, 0)
+		list, _ := f.c.ListRaw(ctx, client.APIPath(client.Clusters), f.fresh, 0)
 		for _, raw := range list.Items {
 			var c model.ClusterInfo
 			if json.Unmarshal(raw, &c) == nil {
@@ -78,10 +78,10 @@ func (f *UnitFacts) AddTo(ctx context.Context, units []json.RawMessage) error {
 func (f *UnitFacts) rowOf(ctx context.Context, u model.UnitStatus) UnitRow {
 	if f.key != u.DeploymentKey {
 		f.key, f.status = u.DeploymentKey, nil
-		f.revisions, _ = client.ListAll[model.Revision](ctx, f.c, client.Resource(client.Deployments, f.key, "revisions"), f.fresh)
+		f.revisions, _ = client.ListAll[model.Revision](ctx, f.c, client.APIPath(client.Deployments, f.key, "revisions"), f.fresh)
 	}
 	if last := len(f.revisions) - 1; f.status == nil && last >= 0 && (u.Revision != f.revisions[last].Revision || u.Runs != "") {
-		d, _ := client.Get[model.Deployment](ctx, f.c, client.Resource(client.Deployments, f.key), f.fresh)
+		d, _ := client.Get[model.Deployment](ctx, f.c, client.APIPath(client.Deployments, f.key), f.fresh)
 		f.status = d.RolloutStatus
 	}
 	row := UnitRow{UnitStatus: u, Version: f.versionOf(u), Site: f.clusters[u.Cluster].Health.Images()}

@@ -67,7 +67,7 @@ func (p commands) agent(ctx context.Context, o agentOptions) error {
 	if err != nil {
 		return err
 	}
-	if cfg.Modules, err = node.ListenTCP(ctx, o.addr); err != nil {
+	if cfg.ModuleListener, err = node.ListenTCP(ctx, o.addr); err != nil {
 		return fmt.Errorf("--modules-addr: %w", err)
 	}
 	return agent.Run(ctx, cfg)
@@ -79,12 +79,12 @@ func (p commands) agentConfig(o agentOptions) (cfg agent.Config, err error) {
 		return cfg, cli.Usagef("--cluster, --server and --token-file are required; oprc-pm clusters join prints manifests that have them")
 	}
 	for _, server := range o.servers {
-		if _, err := agent.CheckServer(server); err != nil {
+		if _, err := agent.ValidateServerURL(server); err != nil {
 			return cfg, cli.Usagef("--server: %v", err)
 		}
 	}
 	cfg = agent.Config{Cluster: o.cluster, Version: cli.Version(), Servers: o.servers, ReadToken: p.Token, Dir: o.dir, Logger: p.textLogger()}
-	if cfg.CRM, err = agent.CRMAddr(o.crmURL); err != nil {
+	if cfg.CRMAddr, err = agent.CRMAddr(o.crmURL); err != nil {
 		return cfg, cli.Usagef("--crm-url: %v", err)
 	}
 	if cfg.Token, err = p.Token(); err != nil {

@@ -43,8 +43,8 @@ func watchUpgrade(ctx context.Context, cfg agent.Config, watcher string, proves 
 	defer cfg.Kubernetes.Close()
 	var watching sync.WaitGroup
 	watching.Go(func() { cfg.Kubernetes.WatchUpgrade(ctx, watcher, cfg.Logger) })
-	if proves && agent.Prove(ctx, cfg) {
-		if l, err := node.ListenTCP(ctx, fmt.Sprint(":", kube.ProofPort)); err == nil {
+	if proves && agent.WaitUntilConnectable(ctx, cfg) {
+		if l, err := node.ListenTCP(ctx, fmt.Sprint(":", kube.CandidateReadyPort)); err == nil {
 			agent.AnswerProbes(ctx, l)
 		} else {
 			cfg.Logger.Error("cannot open the port for the readiness probe", "err", err)

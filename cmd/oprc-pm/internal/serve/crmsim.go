@@ -96,9 +96,9 @@ the guards of volumes, there are disk-full, disk-was-full, grid-hangs, no-root a
 	flags.StringVar(&o.clientCA, "client-ca", "", "`FILE` with the CAs for client certificates; callers must then present one")
 	flags.StringVar(&o.as, "as", "", "platform: behave like the real platform, which can lose objects; empty: an ideal CRM")
 	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` to write a kubeconfig to, with --as platform")
-	flags.DurationVar(&o.platform.Second, "second", time.Second, "real duration of one simulated second, with --as platform")
-	flags.BoolVar(&o.platform.FSMOff, "no-fsm", false, "the CRM runs without its state machine, with --as platform")
-	flags.BoolVar(&o.platform.Surplus, "surplus", false, "new classes may begin with two data grids, with --as platform")
+	flags.DurationVar(&o.platform.SecondLength, "second", time.Second, "real duration of one simulated second, with --as platform")
+	flags.BoolVar(&o.platform.DisableCRMStateMachine, "no-fsm", false, "the CRM runs without its state machine, with --as platform")
+	flags.BoolVar(&o.platform.ApplyTwice, "surplus", false, "new classes may begin with two data grids, with --as platform")
 	flags.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
@@ -261,7 +261,7 @@ func (o *simOptions) secure() error {
 		}
 		return nil
 	}
-	files := secretfile.TLSConfig{CertFile: o.tlsCert, KeyFile: o.tlsKey, MustIdentify: true}
+	files := secretfile.TLSConfig{CertFile: o.tlsCert, KeyFile: o.tlsKey, RequireClientCert: true}
 	state, err := secretfile.NewTLS(files, slog.New(slog.DiscardHandler)).State()
 	if err != nil {
 		return cli.Usagef("--tls-cert, --tls-key: %v", err)
@@ -279,7 +279,7 @@ func (o *simOptions) secure() error {
 		return cli.Usagef("--client-ca: %s holds no certificate", o.clientCA)
 	}
 	o.cfg.TLS.ClientAuth = tls.VerifyClientCertIfGiven
-	o.cfg.Auth.Certificate = true
+	o.cfg.Auth.RequireClientCert = true
 	return nil
 }
 

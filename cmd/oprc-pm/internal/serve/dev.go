@@ -223,7 +223,7 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 	}
 	defer c.Close()
 	// A linearizable read blocks until the node is the leader.
-	stored, err := c.ListRaw(ctx, client.Resource(client.Packages), nil, 1)
+	stored, err := c.ListRaw(ctx, client.APIPath(client.Packages), nil, 1)
 	if err != nil {
 		return fmt.Errorf("wait for the node: %w", err)
 	}

@@ -60,7 +60,7 @@ func hasFolder(dir, name string) bool {
 // their Kubernetes.
 func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*Simulators, error) {
 	dir := filepath.Join(dataDir, platformFolder)
-	platform := sim.NewPlatform(sim.PlatformConfig{Second: devSecond})
+	platform := sim.NewPlatform(sim.PlatformConfig{SecondLength: devSecond})
 	save, err := sim.KeepPlatform(platform, dir, logger)
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (s *Simulators) awaitRegistration(ctx context.Context, c *client.Client) er
 	for name, url := range s.URLs {
 		for {
 			cluster, err := c.GetCluster(ctx, name)
-			if err != nil && !client.NotFound(err) {
+			if err != nil && !client.IsNotFound(err) {
 				return fmt.Errorf("wait for cluster %s: %w", name, err)
 			}
 			if cluster.BaseURL == url {

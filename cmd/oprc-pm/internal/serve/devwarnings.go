@@ -37,7 +37,7 @@ func checkDevAddr(addr string) error {
 // address of this run.
 func (p commands) warnOfOldModuleURLs(ctx context.Context, c *client.Client, url string) {
 	const path = "/api/v1/artifacts/"
-	stored, _ := c.ListRaw(ctx, client.Resource(client.Packages), nil, 0) // only the warning is lost
+	stored, _ := c.ListRaw(ctx, client.APIPath(client.Packages), nil, 0) // only the warning is lost
 	for _, document := range stored.Items {
 		for _, module := range modules.URLsIn(document) {
 			old, id, _ := strings.Cut(module, path)

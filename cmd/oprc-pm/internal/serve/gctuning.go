@@ -20,9 +20,9 @@ const (
 	// heapBudget is the heap size from which collections run at the default frequency. The budget
 	// is lower if the process has a tighter memory limit.
 	heapBudget = 160 << 20
-	// leastGarbage and mostGarbage limit that allocation, in percent of the live heap.
+	// leastGarbage and maxGarbage limit that allocation, in percent of the live heap.
 	leastGarbage = 100
-	mostGarbage  = 400
+	maxGarbage   = 400
 	// A heap of largeHeap or more gets only largeGarbage. It is the leader's in a large fleet, where the runtime also
 	// counts the stacks of many goroutines toward that allocation.
 	largeHeap, largeGarbage = 256 << 20, 70
@@ -41,7 +41,7 @@ func garbagePercent(live, budget uint64) int {
 		return leastGarbage
 	}
 	percent := (budget - live) * 100 / live
-	return int(min(max(percent, leastGarbage), mostGarbage))
+	return int(min(max(percent, leastGarbage), maxGarbage))
 }
 
 // tuneGarbage sets the collection frequency and the memory limit until stop is called. It does not
@@ -62,7 +62,7 @@ func (p commands) tuneGarbageWithin(allowed func() (uint64, error)) (stop func()
 		return func() { debug.SetMemoryLimit(limitBefore) }
 	}
 	budget := min(heapBudget, uint64(max(debug.SetMemoryLimit(-1), 0)))
-	before := debug.SetGCPercent(mostGarbage / 2)
+	before := debug.SetGCPercent(maxGarbage / 2)
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() { followHeap(budget, done) })
@@ -77,7 +77,7 @@ func (p commands) tuneGarbageWithin(allowed func() (uint64, error)) (stop func()
 // followHeap adjusts the percentage after each collection, when it is off by a tenth.
 func followHeap(budget uint64, done <-chan struct{}) {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	set := mostGarbage / 2
+	set := maxGarbage / 2
 	for {
 		select {
 		case <-nextCollection():

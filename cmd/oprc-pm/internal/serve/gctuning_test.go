@@ -14,7 +14,7 @@ import (
 func TestGarbagePercent(t *testing.T) {
 	t.Parallel()
 	for live, want := range map[uint64]int{
-		0: leastGarbage, 1 << 20: mostGarbage, 30 << 20: mostGarbage, 64 << 20: 150, 80 << 20: 100, 150 << 20: leastGarbage,
+		0: leastGarbage, 1 << 20: maxGarbage, 30 << 20: maxGarbage, 64 << 20: 150, 80 << 20: 100, 150 << 20: leastGarbage,
 		255 << 20: leastGarbage, 1 << 40: largeGarbage,
 	} {
 		got := garbagePercent(live, heapBudget)

@@ -44,7 +44,7 @@ pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled i
 	})
 	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, each with the project for its documents (default: the namespace of the kubeconfig or pod)")
 	cmd.Flags().StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
-	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGrace, "how long to keep a document after its resource stops describing it")
+	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGracePeriod, "how long to keep a document after its resource stops describing it")
 	cmd.AddCommand(p.gitopsReleaseCommand())
 	return cmd
 }
@@ -66,7 +66,7 @@ Their documents stay in the control plane.`,
 			}
 			defer done()
 			count := 0
-			err = gitops.Release(cmd.Context(), kubernetes, cfg.Namespace, func(kind, namespace, name string) {
+			err = gitops.RemoveFinalizers(cmd.Context(), kubernetes, cfg.Namespace, func(kind, namespace, name string) {
 				count++
 				p.Printf("%s %s/%s released\n", kind, namespace, name)
 			})
@@ -103,7 +103,7 @@ func (p commands) gitops(ctx context.Context, o gitopsOptions) error {
 	}
 	logger := p.textLogger()
 	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.Servers)
-	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Client: p.lastingClient, Logger: logger, Grace: o.grace})
+	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, NewClient: p.lastingClient, Logger: logger, GracePeriod: o.grace})
 }
 
 // lastingClient returns a client for a process that outlives its token. The client rereads the

@@ -43,7 +43,7 @@ func (p commands) awaitCommand() *cobra.Command {
 
 func (p commands) awaitModules(ctx context.Context, urls []string) error {
 	for _, url := range urls {
-		if err := agent.Await(ctx, url, p.textLogger()); err != nil {
+		if err := agent.WaitForModule(ctx, url, p.textLogger()); err != nil {
 			return err
 		}
 	}
@@ -71,9 +71,9 @@ unspool is a step of a restore. It adds the objects that no call can write to th
 		Args: cli.UsageArgs(cobra.MinimumNArgs(3)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, _ := os.Executable() // the start of the worker then fails, and the watch must go on
-			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger(), Worker: []string{self, "agent", "guard", "work", args[1], args[2]}}
+			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger(), WorkerCommand: []string{self, "agent", "guard", "work", args[1], args[2]}}
 			cfg.WorkerEnviron = append(slices.Clone(p.Environ), firstCollection)
-			cfg.Probe = func(ctx context.Context) { kube.ProbeLocalShard(ctx, p.Getenv(kube.ProbeVariable)) }
+			cfg.Probe = func(ctx context.Context) { kube.ProbeLocalShard(ctx, p.Getenv(kube.ProbeShardEnvVar)) }
 			run := map[string]func(context.Context, guard.Config, string){"watch": guard.Run, "objects": guard.ServeObjects}[args[0]]
 			switch {
 			case cfg.Sync != model.SyncAlways && cfg.Sync != model.SyncPeriodic:
@@ -84,7 +84,7 @@ unspool is a step of a restore. It adds the objects that no call can write to th
 				guard.Prepare(cmd.Context(), cfg, p.Getenv("OPRC_ZENOH_PEERS"))
 				return p.awaitModules(cmd.Context(), args[3:])
 			case args[0] == "unspool":
-				guard.Unspool(cmd.Context(), cfg)
+				guard.ImportSpooledObjects(cmd.Context(), cfg)
 				return nil
 			case args[0] == "work":
 				return work(cmd.Context(), cfg.Dir)
@@ -111,6 +111,6 @@ func work(ctx context.Context, dir string) error {
 	if most, err := memlimit.FromCgroup(); err == nil {
 		debug.SetMemoryLimit(int64(min(most, math.MaxInt64) / 3 * 2))
 	}
-	guard.Work(ctx, dir, debug.SetMemoryLimit(-1), listener)
+	guard.RunWorker(ctx, dir, debug.SetMemoryLimit(-1), listener)
 	return nil
 }

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// leastRehearsal and mostRehearsal limit the memory of a rehearsal that a node runs.
+	// leastRehearsal and maxRehearsal limit the memory of a rehearsal that a node runs.
 	leastRehearsal = 128 << 20
-	mostRehearsal  = 4 << 30
+	maxRehearsal   = 4 << 30
 )
 
 // rehearseInChild runs oprc-pm rehearse as a child process, with a copy of a node's state and with
@@ -75,10 +75,10 @@ func memoryFor(sources ...func() (uint64, error)) uint64 {
 	metrics.Read(own)
 	for _, source := range sources {
 		if all, err := source(); err == nil && all > 0 {
-			return min(mostRehearsal, (all-min(all, own[0].Value.Uint64()))/2)
+			return min(maxRehearsal, (all-min(all, own[0].Value.Uint64()))/2)
 		}
 	}
-	return mostRehearsal
+	return maxRehearsal
 }
 
 // codeOfExit maps an exit code to an API error code.

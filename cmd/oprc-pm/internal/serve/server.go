@@ -101,7 +101,7 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	if err != nil {
 		return err
 	}
-	for _, key := range cfg.Ineffective() {
+	for _, key := range cfg.IneffectiveSettings() {
 		logger.Warn("setting has no effect in this build", "key", key)
 	}
 	for _, warning := range cfg.Warnings {
@@ -124,9 +124,9 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	return Run(ctx, p.Env, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
 }
 
-// StartService starts a node of this program. A nil network is that of the machine. ownSites are node.Deps.OwnSites.
+// StartService starts a node of this program. A nil network is that of the machine. ownSites are node.Deps.InProcessSites.
 func StartService(ctx context.Context, network node.Network, cfg config.Config, log *node.Log, ownSites ...string) (*node.Service, error) {
-	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild, Network: network, OwnSites: ownSites})
+	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild, Network: network, InProcessSites: ownSites})
 }
 
 // Run runs a node until it must stop. Once the node is up, serve writes the ready file, if there

@@ -72,7 +72,7 @@ func (p commands) resourceNames(ctx context.Context, k *Kind, prefix string) []c
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	cfg := client.DefaultConfig()
-	cfg.Servers, cfg.Timeout, cfg.RefusedRounds, cfg.Dial = p.Servers, completionTimeout, 1, p.Dial
+	cfg.Servers, cfg.Timeout, cfg.MaxRefusedRounds, cfg.Dial = p.Servers, completionTimeout, 1, p.Dial
 	var err error
 	if cfg.TLS, err = p.ClientTLS(); err != nil {
 		return nil

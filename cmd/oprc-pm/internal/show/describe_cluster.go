@@ -25,7 +25,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
 	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	rows := revisiontext.RowsIn(ctx, d.c, c.ClusterInfo, units)
@@ -68,7 +68,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 // timeline lists the newest events that happened in a cluster, and those of a group once.
 func (d *description) timeline(ctx context.Context, cluster string) error {
 	events, err := d.c.ListEvents(ctx, url.Values{"cluster": {cluster}, "limit": {strconv.Itoa(shownEvents)}})
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	events = slices.CompactFunc(events, func(a, b model.Event) bool {

@@ -22,7 +22,7 @@ import (
 
 func (d *description) describeDeployment(ctx context.Context, dep model.Deployment) error {
 	units, err := d.c.ListUnits(ctx, dep.Key)
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	revision, err := revisiontext.CurrentRevision(ctx, d.c, dep)
@@ -31,7 +31,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	}
 	// Not every server can return a plan; without one, the reasons are omitted.
 	planned, err := plans.Get(ctx, d.c, dep.Key)
-	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
+	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.IsNotFound(err) {
 		return err
 	}
 	methods, err := d.c.Methods(ctx, dep.Key)
@@ -41,15 +41,15 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	var restores []model.ObjectRestore
 	var published []model.PublicationStatus
 	if dep.VolumeClaim != "" {
-		if published, err = d.c.Publications(ctx, dep.Key); err != nil && !client.NotFound(err) {
+		if published, err = d.c.Publications(ctx, dep.Key); err != nil && !client.IsNotFound(err) {
 			return err
 		}
-		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.NotFound(err) {
+		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.IsNotFound(err) {
 			return err
 		}
 	}
 	revisions, err := d.c.ListRevisions(ctx, dep.Key)
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	d.deploymentFields(withLiveClaim(dep, units), units, revision.Cause, planned, methods)
@@ -189,7 +189,7 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}
-	if text := manifest.StaysAt(dep); text != "" && !dep.IsWithdrawn() {
+	if text := manifest.RollbackNotice(dep); text != "" && !dep.IsWithdrawn() {
 		fields = append(fields, "Note", "it "+text)
 	}
 	d.fields(append(fields, "Created", d.when(dep.CreatedAt), "Updated", updated, "Changed by", senderText(dep.ChangedBy),
@@ -276,7 +276,7 @@ func (d *description) askClusters(ctx context.Context, units []model.UnitStatus)
 		}
 		asked++
 		asking.Go(func() {
-			record, err := client.Get[model.DeploymentRecord](ctx, d.c, client.Resource(client.Records, u.ID), url.Values{"cluster": {u.Cluster}})
+			record, err := client.Get[model.DeploymentRecord](ctx, d.c, client.APIPath(client.DeploymentRecords, u.ID), url.Values{"cluster": {u.Cluster}})
 			if err == nil && cli.Optional(record.Status.Message) != "" {
 				u.Message = "the cluster says: " + *record.Status.Message
 			}
@@ -291,7 +291,7 @@ const shownEvents, shownEventsIfHealthy = 20, 3
 // deploymentEvents lists the newest events about a deployment.
 func (d *description) deploymentEvents(ctx context.Context, key string, limit int) error {
 	events, err := d.c.ListEvents(ctx, url.Values{"kind": {model.EventAboutDeployment}, "name": {key}, "limit": {strconv.Itoa(limit)}})
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	// Events up to a deletion belong to an earlier resource of the same name.

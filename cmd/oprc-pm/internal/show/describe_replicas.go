@@ -15,7 +15,7 @@ func WithReplicas() url.Values { return url.Values{"replicas": {"true"}} }
 // replicasTable lists the pods of each function. It is empty if no Kubernetes answers, or if
 // the tree can't be read.
 func (d *description) replicasTable(ctx context.Context, key string) cli.Table {
-	root, err := client.Get[model.ResourceNode](ctx, d.c, client.Resource(client.Deployments, key, "tree"), WithReplicas())
+	root, err := client.Get[model.ResourceNode](ctx, d.c, client.APIPath(client.Deployments, key, "tree"), WithReplicas())
 	if err != nil {
 		return cli.Table{}
 	}

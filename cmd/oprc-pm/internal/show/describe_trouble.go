@@ -24,7 +24,7 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 		return nil
 	}
 	clusters, err := d.c.ListClusters(ctx)
-	if err != nil && !client.NotFound(err) {
+	if err != nil && !client.IsNotFound(err) {
 		return err
 	}
 	t := cli.Table{Header: []string{"CLUSTER", "STATUS", "SINCE", "REASON", "WHAT FOLLOWS"}}

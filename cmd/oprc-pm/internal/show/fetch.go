@@ -52,7 +52,7 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 		}
 		return list.More, fn(list)
 	case g.kind.below == "" && g.kind.addressable && !g.kind.unpaged && g.project == nil:
-		return c.EachPage(ctx, client.Resource(g.kind.Collection), query, limit, fn)
+		return c.EachPage(ctx, client.APIPath(g.kind.Collection), query, limit, fn)
 	}
 	// Lists without paging, and filtered ones, are truncated here.
 	read, told := 0, false
@@ -98,16 +98,16 @@ func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url
 	case g.kind.below != "":
 		return eachBelow(ctx, c, g, query, fn)
 	case g.kind.addressable && !g.kind.unpaged:
-		_, err := c.EachPage(ctx, client.Resource(g.kind.Collection), query, 0, fn)
+		_, err := c.EachPage(ctx, client.APIPath(g.kind.Collection), query, 0, fn)
 		return err
 	case g.kind.addressable: // few
-		list, err := c.ListRaw(ctx, client.Resource(g.kind.Collection), query, 0)
+		list, err := c.ListRaw(ctx, client.APIPath(g.kind.Collection), query, 0)
 		if err != nil {
 			return err
 		}
 		return fn(list)
 	}
-	return c.EachPart(ctx, client.Resource(g.kind.Collection), query, fn)
+	return c.EachUnpagedChunk(ctx, client.APIPath(g.kind.Collection), query, fn)
 }
 
 // eachFunction reads the functions from their packages, and adds the name of its package to each.
@@ -139,7 +139,7 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 	var list client.List
 	if g.kind.below == "" && g.kind.addressable {
 		for _, name := range g.names {
-			raw, meta, err := c.GetRaw(ctx, client.Resource(g.kind.Collection, name), pick(query, "consistency", "min_index", "cluster"))
+			raw, meta, err := c.GetRaw(ctx, client.APIPath(g.kind.Collection, name), pick(query, "consistency", "min_index", "cluster"))
 			if err != nil {
 				return client.List{}, err
 			}
@@ -201,7 +201,7 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 	if g.project != nil {
 		query.Set("limit", strconv.Itoa(storage.MaxEvents)) // the newest may all be of other projects
 	}
-	list, err := c.ListRaw(ctx, client.Resource(g.kind.Collection), query, 0)
+	list, err := c.ListRaw(ctx, client.APIPath(g.kind.Collection), query, 0)
 	if err == nil {
 		list.Items, err = g.project.keep(ctx, c, g.kind, list.Items)
 	}
@@ -216,7 +216,7 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
 	fresh := pick(query, "consistency", "min_index")
 	of := func(owner string) (client.List, error) {
-		found, err := c.ListRaw(ctx, client.Resource(g.kind.below, owner, g.kind.Name), fresh, 0)
+		found, err := c.ListRaw(ctx, client.APIPath(g.kind.below, owner, g.kind.Name), fresh, 0)
 		found.Items = slices.DeleteFunc(found.Items, func(raw json.RawMessage) bool { return !g.kind.matches(raw, query) })
 		return found, err
 	}
@@ -227,11 +227,11 @@ func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.V
 		}
 		return fn(found)
 	}
-	_, err := c.EachPage(ctx, client.Resource(g.kind.below), fresh, 0, func(owners client.List) error {
+	_, err := c.EachPage(ctx, client.APIPath(g.kind.below), fresh, 0, func(owners client.List) error {
 		all := client.List{Meta: owners.Meta}
 		for _, raw := range owners.Items {
 			found, err := of(keyOf("key")(raw))
-			if err != nil && !client.NotFound(err) { // deleted since it was listed
+			if err != nil && !client.IsNotFound(err) { // deleted since it was listed
 				return err
 			}
 			all.Items = append(all.Items, found.Items...)

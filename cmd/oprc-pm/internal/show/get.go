@@ -151,7 +151,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	isTable, notes := o.output == cli.OutputTable || o.output == cli.OutputWide, revisiontext.NewNotes()
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
-			p.warnFailed(part.Failed)
+			p.warnFailed(part.FailedClusters)
 			p.warnOld(part.Meta)
 		}
 		first, count = false, count+len(part.Items)

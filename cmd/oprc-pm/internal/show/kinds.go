@@ -106,7 +106,7 @@ var Kinds = []*Kind{
 		key:     keyBy(eventKey), changeKey: keyBy(eventChangeKey), matches: matchBy(matchEvent), Tabulate: Tabulate(eventColumns),
 	},
 	{
-		Name: "records", Singular: "record", Aliases: []string{"deployment-records"}, Collection: client.Records,
+		Name: "records", Singular: "record", Aliases: []string{"deployment-records"}, Collection: client.DeploymentRecords,
 		addressable: true, unpaged: true,
 		filters: recordFilters, key: keyOf("id"), Tabulate: Tabulate(recordColumns),
 	},

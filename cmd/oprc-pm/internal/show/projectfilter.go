@@ -36,7 +36,7 @@ func (p commands) projectFilter(cmd *cobra.Command, c *client.Client, k *Kind, q
 	if f.name == model.DefaultProject {
 		return f, nil
 	}
-	projects, err := client.Get[[]model.Project](cmd.Context(), c, client.Resource("projects"), f.fresh)
+	projects, err := client.Get[[]model.Project](cmd.Context(), c, client.APIPath("projects"), f.fresh)
 	if err != nil {
 		return nil, fmt.Errorf("read projects: %w", err)
 	}
@@ -58,7 +58,7 @@ func (f *projectFilter) passes(ctx context.Context, c *client.Client, k *Kind, r
 		return true, nil
 	case k.below != "":
 		return f.hasOwner(ctx, c, k.below, keyOf("deployment_key")(raw))
-	case k.Collection == client.Records || k.Collection == client.ClassRuntimes:
+	case k.Collection == client.DeploymentRecords || k.Collection == client.ClassRuntimes:
 		return f.hasOwner(ctx, c, client.Packages, keyOf("package_name")(raw))
 	case k.Collection == client.Events:
 		about := keyOf("kind")(raw)
@@ -69,7 +69,7 @@ func (f *projectFilter) passes(ctx context.Context, c *client.Client, k *Kind, r
 
 // hasOwner reports whether a deployment or package is in the project.
 func (f *projectFilter) hasOwner(ctx context.Context, c *client.Client, collection, name string) (bool, error) {
-	path := client.Resource(collection, name)
+	path := client.APIPath(collection, name)
 	if in, known := f.owners[path]; known || name == "" {
 		return in, nil
 	}
@@ -101,7 +101,7 @@ func (f *projectFilter) keep(ctx context.Context, c *client.Client, k *Kind, raw
 
 // eachPackage calls fn for each package in the project.
 func (f *projectFilter) eachPackage(ctx context.Context, c *client.Client, query url.Values, fn func(json.RawMessage) error) error {
-	_, err := c.EachPage(ctx, client.Resource(client.Packages), query, 0, func(page client.List) error {
+	_, err := c.EachPage(ctx, client.APIPath(client.Packages), query, 0, func(page client.List) error {
 		for _, raw := range page.Items {
 			if !f.has(raw) {
 				continue
@@ -124,6 +124,6 @@ func (f *projectFilter) eachPart(ctx context.Context, c *client.Client, k *Kind,
 		}
 		own := maps.Clone(query)
 		own.Set("package", name)
-		return c.EachPart(ctx, client.Resource(k.Collection), own, fn)
+		return c.EachUnpagedChunk(ctx, client.APIPath(k.Collection), own, fn)
 	})
 }

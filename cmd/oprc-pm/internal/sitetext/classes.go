@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// mostClasses limits the first table of a cluster, because each row costs two requests.
-const mostClasses = 20
+// maxClasses limits the first table of a cluster, because each row costs two requests.
+const maxClasses = 20
 
 // Classes says for each class in a cluster whether it works, what it runs and when it was saved. The worst come first.
 // problems has a line for each class whose verdict has a cause.
@@ -27,7 +27,7 @@ func Classes(ctx context.Context, api *client.Client, c model.ClusterInfo, units
 	})
 	t, shown := cli.Table{Header: []string{"DEPLOYMENT", "VERDICT", "RUNS", "PUBLICATIONS", "LAST BACKUP"}}, map[string]bool{}
 	for _, u := range units {
-		if shown[u.DeploymentKey] || len(shown) == mostClasses {
+		if shown[u.DeploymentKey] || len(shown) == maxClasses {
 			continue
 		}
 		shown[u.DeploymentKey] = true
@@ -48,7 +48,7 @@ func publishedAt(ctx context.Context, api *client.Client, u *model.UnitStatus) s
 	if u.Volume == nil {
 		return "-"
 	}
-	all, err := client.Get[[]model.PublicationStatus](ctx, api, client.Resource(client.Deployments, u.DeploymentKey, "publications"), url.Values{"cluster": {u.Cluster}})
+	all, err := client.Get[[]model.PublicationStatus](ctx, api, client.APIPath(client.Deployments, u.DeploymentKey, "publications"), url.Values{"cluster": {u.Cluster}})
 	if err != nil {
 		return "unknown"
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A table with more than shortTable rows does not fit a screen. Its recap names at most mostRecapped clusters of a kind.
-const shortTable, mostRecapped = 20, 10
+// A table with more than shortTable rows does not fit a screen. Its recap names at most maxRecapped clusters of a kind.
+const shortTable, maxRecapped = 20, 10
 
 // Reason says why a cluster needs attention, or returns "".
 func Reason(c model.ClusterInfo) string {
@@ -71,10 +71,10 @@ func (r *Recap) String() string {
 	}
 	var text strings.Builder
 	for _, lines := range [][]string{r.others, r.healthy} {
-		for _, line := range lines[:min(len(lines), mostRecapped)] {
+		for _, line := range lines[:min(len(lines), maxRecapped)] {
 			text.WriteString("warning: cluster/" + cli.Cell(line) + "\n")
 		}
-		if more := len(lines) - mostRecapped; more > 0 {
+		if more := len(lines) - maxRecapped; more > 0 {
 			text.WriteString("  and " + model.Counted(more, "more cluster") + "; see the table\n")
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A table has at most mostRestores rows, and leaves out the restores that ended more than recentRestore ago.
-const mostRestores, recentRestore = 10, 24 * time.Hour
+// A table has at most maxRestores rows, and leaves out the restores that ended more than recentRestore ago.
+const maxRestores, recentRestore = 10, 24 * time.Hour
 
 // BackupKind says why a backup was made. For one before a change, it is the name that --from-backup takes.
 func BackupKind(b model.ObjectBackup) string {
@@ -49,10 +49,10 @@ func Restores(all []model.ObjectRestore, now time.Time) cli.Table {
 	rank := func(r model.ObjectRestore) int { return slices.Index([]bool{r.Stuck, !r.Step.HasEnded(), true}, true) }
 	slices.SortStableFunc(all, func(a, b model.ObjectRestore) int { return rank(a) - rank(b) })
 	t := cli.Table{Header: []string{"CLUSTER", "BACKUP", "STEP", "AGE", "MESSAGE"}}
-	for _, r := range all[:min(len(all), mostRestores)] {
+	for _, r := range all[:min(len(all), maxRestores)] {
 		t.Rows = append(t.Rows, []string{cli.Cell(r.Cluster), cli.Cell(cmp.Or(r.Backup.ID, model.LostBackup)), cli.Cell(RestoreStep(r)), cli.Age(now, &r.RequestedAt), cli.Cell(RestoreState(r))})
 	}
-	if more := len(all) - mostRestores; more > 0 {
+	if more := len(all) - maxRestores; more > 0 {
 		t.Rows = append(t.Rows, []string{fmt.Sprintf("(%d more)", more), "", "", "", ""})
 	}
 	return t

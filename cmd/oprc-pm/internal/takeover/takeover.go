@@ -143,7 +143,7 @@ func (p commands) surveyUnits(ctx context.Context, verb, file string, back bool)
 	if err != nil {
 		return report, ec, err
 	}
-	clusters, err := askClusters(ctx, cc, node.ControlConfig(cfg, nil).Guessed)
+	clusters, err := askClusters(ctx, cc, node.ControlConfig(cfg, nil).ClustersWithoutProtocol)
 	if err != nil {
 		return report, ec, err
 	}

@@ -69,7 +69,7 @@ func (p commands) copyDocuments(ctx context.Context, file, from string) error {
 	defer c.Close()
 	documents, counts := map[string][]byte{}, map[string]int{}
 	for collection, prefix := range map[string]string{client.Packages: storage.PackagePrefix, client.Deployments: storage.DeploymentPrefix} {
-		list, err := c.ListRaw(ctx, client.Resource(collection), nil, 0)
+		list, err := c.ListRaw(ctx, client.APIPath(collection), nil, 0)
 		if err != nil {
 			return fmt.Errorf("read its %s: %w", collection, err)
 		}
@@ -89,7 +89,7 @@ func (p commands) copyDocuments(ctx context.Context, file, from string) error {
 			}
 			mapped, err := client.Get[struct {
 				Units map[string]string `json:"cluster_ids"`
-			}](ctx, c, client.Resource(client.Deployments, name, "cluster-mappings"), nil)
+			}](ctx, c, client.APIPath(client.Deployments, name, "cluster-mappings"), nil)
 			if err != nil {
 				return fmt.Errorf("read the units of deployment %s: %w", name, err)
 			}
@@ -149,14 +149,14 @@ func (p commands) saveModules(ctx context.Context, from, folder string) error {
 	if err != nil {
 		return fmt.Errorf("list its modules: %w", err)
 	}
-	saved := modules.Below(folder)
+	saved := modules.FolderUnder(folder)
 	for _, listed := range list {
 		module, err := p.askForModule(ctx, http.MethodGet, base+"/"+listed.ID, nil)
 		if err == nil && modules.IDOf(module) != listed.ID {
 			err = errors.New("the download has a different hash")
 		}
 		if err == nil {
-			_, err = saved.Keep(module)
+			_, err = saved.PutBytes(module)
 		}
 		if err != nil {
 			return fmt.Errorf("save module %s: %w", listed.ID, err)
@@ -167,7 +167,7 @@ func (p commands) saveModules(ctx context.Context, from, folder string) error {
 }
 
 func (p commands) loadModules(ctx context.Context, folder, to string) error {
-	saved := modules.Below(folder)
+	saved := modules.FolderUnder(folder)
 	sizes, err := saved.Sizes()
 	if err != nil {
 		return err

@@ -94,7 +94,7 @@ func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*aske
 			wanted[cluster] = true
 		}
 		for _, u := range d.Units {
-			unit := judgeUnit(u, wanted[u.Cluster] || len(wanted) == 0, clusters[u.Cluster])
+			unit := evaluateUnit(u, wanted[u.Cluster] || len(wanted) == 0, clusters[u.Cluster])
 			if d.Deleted {
 				unit.What, unit.Why = unitDeleted, "the legacy package manager deleted the deployment"
 			}
@@ -121,9 +121,9 @@ func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*aske
 	}
 }
 
-// judgeUnit decides what will happen to a recorded or mapped unit. cluster is nil if it is not
+// evaluateUnit decides what will happen to a recorded or mapped unit. cluster is nil if it is not
 // configured.
-func judgeUnit(u model.UnitStatus, wanted bool, cluster *askedCluster) takeoverUnit {
+func evaluateUnit(u model.UnitStatus, wanted bool, cluster *askedCluster) takeoverUnit {
 	judged := takeoverUnit{Deployment: u.DeploymentKey, Cluster: u.Cluster, Unit: u.ID, What: unitKept}
 	there := cluster.claim(u)
 	switch {

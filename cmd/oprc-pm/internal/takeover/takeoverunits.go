@@ -74,12 +74,12 @@ another one. Without this command it runs until its deployment is deleted.`,
 
 func (p commands) takeoverEnd(ctx context.Context, unit string) error {
 	return p.WithClient(func(c *client.Client) error {
-		clusters, err := client.ListAll[struct{ Name string }](ctx, c, client.Resource(client.Clusters), nil)
+		clusters, err := client.ListAll[struct{ Name string }](ctx, c, client.APIPath(client.Clusters), nil)
 		if err != nil {
 			return err
 		}
 		for _, cluster := range clusters {
-			units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Clusters, cluster.Name, "units"), nil)
+			units, err := client.ListAll[model.UnitStatus](ctx, c, client.APIPath(client.Clusters, cluster.Name, "units"), nil)
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func (p commands) takeoverEnd(ctx context.Context, unit string) error {
 			if at < 0 {
 				continue
 			}
-			if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: client.Resource(client.Deployments, units[at].DeploymentKey, "units", units[at].ID)}); err != nil {
+			if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: client.APIPath(client.Deployments, units[at].DeploymentKey, "units", units[at].ID)}); err != nil {
 				return fmt.Errorf("end unit %s: %w", unit, err)
 			}
 			p.Printf("unit/%s is being ended in cluster %s\n", unit, cluster.Name)

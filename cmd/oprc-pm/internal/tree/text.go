@@ -15,8 +15,8 @@ const (
 	treeColumns = 80
 	// wholeTreeNodes is the size up to which a tree is printed in full.
 	wholeTreeNodes = 60
-	// mostClusters is how many clusters of a deployment are printed if it has more than twice as many.
-	mostClusters = 10
+	// maxClusters is how many clusters of a deployment are printed if it has more than twice as many.
+	maxClusters = 10
 )
 
 // treePrinter draws a tree with lines, and without colours or columns.
@@ -109,8 +109,8 @@ func (p *treePrinter) node(node model.ResourceNode, first, below string) {
 		return
 	}
 	omitted := omittedText(node)
-	if more := len(node.Children) - mostClusters; !p.whole && node.Kind == model.ResourceDeployment && more > mostClusters {
-		node.Children, node.Omitted, omitted = node.Children[:mostClusters], more, model.Counted(more, "more cluster")+": -o wide shows them"
+	if more := len(node.Children) - maxClusters; !p.whole && node.Kind == model.ResourceDeployment && more > maxClusters {
+		node.Children, node.Omitted, omitted = node.Children[:maxClusters], more, model.Counted(more, "more cluster")+": -o wide shows them"
 	}
 	for i, child := range node.Children {
 		if i == len(node.Children)-1 && node.Omitted == 0 {

@@ -77,7 +77,7 @@ func treeTarget(args []string) (name string, collections []string, err error) {
 // readTree returns the tree from the first collection that has the name.
 func readTree(ctx context.Context, c *client.Client, name string, collections []string) (root model.ResourceNode, err error) {
 	for _, collection := range collections {
-		if root, err = client.Get[model.ResourceNode](ctx, c, client.Resource(collection, name, "tree"), show.WithReplicas()); !client.NotFound(err) {
+		if root, err = client.Get[model.ResourceNode](ctx, c, client.APIPath(collection, name, "tree"), show.WithReplicas()); !client.IsNotFound(err) {
 			return root, err
 		}
 	}

@@ -25,15 +25,15 @@ const requestTimeout = 4 * time.Second
 type answer struct {
 	status int
 	code   model.Code
-	// index is the index of the change, or of the state that was read.
+	// index is the Raft index of the write, or of the state that was read.
 	index uint64
 	body  []byte
 }
 
 func (a answer) ok() bool { return a.status >= 200 && a.status < 300 }
 
-// send sends one request to one server. A write carries a key by which the server recognizes a
-// retry.
+// send sends one request to one server. key is the idempotency key by which the server recognizes a retried write, or
+// "".
 func (c *cluster) send(ctx context.Context, s *server, method, path, key, body string) (answer, error) {
 	return c.sendWithin(ctx, requestTimeout, s, method, path, key, body)
 }
@@ -88,8 +88,8 @@ func (c *cluster) getJSON(ctx context.Context, s *server, path string, into any)
 	return json.Unmarshal(a.body, into)
 }
 
-// notMade reports whether a write certainly had no effect.
-func notMade(a answer, err error) bool {
+// hadNoEffect reports whether a write certainly had no effect.
+func hadNoEffect(a answer, err error) bool {
 	if err != nil {
 		var op *net.OpError
 		return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &op) && op.Op == "dial"

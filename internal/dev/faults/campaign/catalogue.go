@@ -10,20 +10,19 @@ import (
 // kind is a kind of fault.
 type kind struct {
 	name, about string
-	// strike injects the fault, and returns the function that ends it, or nil if there was no
-	// target.
-	strike func(ctx context.Context, r *round) (end func() error, err error)
+	// inject starts the fault. It returns the function that ends the fault, or nil if the fault found no target.
+	inject func(ctx context.Context, r *round) (end func() error, err error)
 }
 
 var (
-	// kindsForRaft are the faults for servers that store the documents themselves.
+	// kindsForRaft are the faults for servers that store the documents in their own Raft log, and not in etcd.
 	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, siteKinds, operatorKinds, copyKinds, twinKinds)
 	// kinds lists all faults, grouped by target.
 	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds)
 )
 
 // Kind describes a kind of fault.
-type Kind struct{ Name, About string }
+type Kind struct{ Name, Description string }
 
 // Kinds lists all kinds of faults.
 func Kinds() (list []Kind) {
@@ -44,5 +43,5 @@ func theLeader(ctx context.Context, r *round) *server {
 	return anyone(ctx, r)
 }
 
-// nothing is the end function of a fault that ends by itself.
+// nothing is a no-op. A fault that ends by itself returns it as the function that ends the fault.
 func nothing() error { return nil }

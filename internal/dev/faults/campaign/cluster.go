@@ -34,7 +34,8 @@ const (
 // diskBytes is the size of a server's in-memory disk.
 const diskBytes = 1 << 30
 
-// settings shorten to seconds what takes minutes in production.
+// settings is the template of the servers' configuration. It shortens intervals that are minutes long in production to
+// seconds.
 const settings = `
 raft: {log_store: %s, snapshot_interval: 2s, snapshot_threshold: 400, trailing_logs: 300}
 disk: {interval: 500ms}
@@ -48,14 +49,14 @@ crm:
   clusters:
 `
 
-// cluster is a control plane with its platform.
+// cluster is the control plane under test, with its network, its simulated clusters and its sites.
 type cluster struct {
 	dir     string
 	program string
 	fabric  *fabric.Fabric
 	here    *fabric.Host
 	servers []*server
-	// twin is a spare machine, without a server of its own.
+	// twin is a spare machine that normally runs nothing. Some faults use it to run a duplicate of a server.
 	twin  *server
 	sims  []*sim
 	sites []*site
@@ -88,14 +89,14 @@ func randomShape(random *rand.Rand) shape {
 	}
 }
 
-// raise starts a control plane of the given shape in an empty directory.
-func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err error) {
+// startCluster starts a control plane of the given shape in an empty directory.
+func startCluster(ctx context.Context, dir, program string, s shape) (c *cluster, err error) {
 	network, err := fabric.New()
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(ctx)
-	c = &cluster{dir: dir, program: program, fabric: network, here: network.Here(), stop: stop}
+	c = &cluster{dir: dir, program: program, fabric: network, here: network.LocalHost(), stop: stop}
 	c.http = &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: 10 * time.Second,
 	}}
@@ -154,10 +155,10 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 		}
 	}
 	for _, sim := range c.sims {
-		c.tend(ctx, sim.tend)
+		c.supervise(ctx, sim.supervise)
 	}
 	for _, node := range append(c.etcd, c.servers...) {
-		c.tend(ctx, node.tend)
+		c.supervise(ctx, node.supervise)
 	}
 	err = c.ready(ctx)
 	for i := 0; i < s.Sites && err == nil; i++ {
@@ -166,8 +167,8 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 	return c, err
 }
 
-// tend runs a function that keeps a process running. If that function fails, the round ends.
-func (c *cluster) tend(ctx context.Context, run func(context.Context) error) {
+// supervise calls run in a goroutine; run must keep one process running. If run fails, the round ends.
+func (c *cluster) supervise(ctx context.Context, run func(context.Context) error) {
 	c.running.Go(func() {
 		if err := run(ctx); err != nil {
 			c.mu.Lock()
@@ -214,7 +215,7 @@ func (c *cluster) heal() error {
 	for _, s := range slices.Concat(c.servers, c.etcd) {
 		s.disk.Heal()
 		s.clearPoints()
-		err = errors.Join(err, s.disk.Empty(), s.setClock(0))
+		err = errors.Join(err, s.disk.UndoFill(), s.setClock(0))
 	}
 	return err
 }

@@ -27,7 +27,7 @@ type deployer struct {
 	faults  []error
 }
 
-// run works until ctx ends, and finishes the write in progress.
+// run sends random changes until ctx ends. It finishes the write in progress before it returns.
 func (d *deployer) run(ctx context.Context) {
 	for ctx.Err() == nil && len(d.faults) == 0 {
 		d.load.open.RLock()
@@ -35,7 +35,7 @@ func (d *deployer) run(ctx context.Context) {
 		switch {
 		case !d.present[key]:
 			// A conflict is possible while the deployment is still being deleted.
-			if d.do(ctx, http.MethodPost, "", d.wish(key), http.StatusConflict) {
+			if d.do(ctx, http.MethodPost, "", d.randomSpec(key), http.StatusConflict) {
 				d.present[key] = true
 			}
 		case d.random.IntN(4) == 0:
@@ -43,15 +43,15 @@ func (d *deployer) run(ctx context.Context) {
 				delete(d.present, key)
 			}
 		default:
-			d.do(ctx, http.MethodPut, "/"+key, d.wish(key), 0)
+			d.do(ctx, http.MethodPut, "/"+key, d.randomSpec(key), 0)
 		}
 		d.load.open.RUnlock()
 		wait.For(ctx, time.Duration(20+d.random.IntN(100))*time.Millisecond)
 	}
 }
 
-// wish returns a deployment for one to three clusters, with a random placement method.
-func (d *deployer) wish(key string) string {
+// randomSpec returns the JSON of a deployment for one to three clusters, with a random placement method.
+func (d *deployer) randomSpec(key string) string {
 	wish := map[string]any{
 		"key": key, "package_name": "shop", "class_key": "A",
 		"functions": []map[string]any{{"function_key": "A.f", "provision_config": map[string]string{"container_image": "img:1"}, "config": map[string]string{"V": fmt.Sprint(d.random.IntN(1000))}}},
@@ -69,10 +69,11 @@ func (d *deployer) wish(key string) string {
 	return string(text)
 }
 
-// do sends a change until it is acknowledged, or refused with the one allowed status.
+// do retries a write until it gets a final response, and reports whether the write succeeded. Any error status other
+// than refusal is recorded as a failure of the test.
 func (d *deployer) do(ctx context.Context, method, path, body string, refusal int) bool {
 	d.sent++
-	a, err := d.load.insist(ctx, d.random, method, "/api/v1/deployments"+path, fmt.Sprintf("d%d-%d", d.id, d.sent), body)
+	a, err := d.load.writeWithRetry(ctx, d.random, method, "/api/v1/deployments"+path, fmt.Sprintf("d%d-%d", d.id, d.sent), body)
 	if err == nil && !a.ok() && a.status != refusal {
 		err = fmt.Errorf("status %d: %s", a.status, a.body)
 	}

@@ -24,7 +24,7 @@ const (
 // load is the clients of a control plane, and what they know about its state.
 type load struct {
 	cluster *cluster
-	// open lets clients start an operation. The judge locks it during calm periods.
+	// open is read-locked by each client for the length of an operation. verify write-locks it to pause the clients.
 	open sync.RWMutex
 	stop context.CancelFunc
 
@@ -32,7 +32,7 @@ type load struct {
 	writers     []*writer
 	deployments []*deployer
 	watchers    []*watcher
-	// restorer is nil without sites.
+	// restorer is the client that backs up and restores objects. It is nil in a round without sites.
 	restorer *restorer
 	// operations counts the operations that ended with a known outcome.
 	operations atomic.Int64
@@ -105,10 +105,10 @@ func packageOf(name, version string) string {
 	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f","provision_config":{"container_image":"img:1"}}]}`, name, version)
 }
 
-// insist sends a write to one server after another until one gives a final response. It continues
+// writeWithRetry sends a write to one server after another until one gives a final response. It continues
 // even after ctx ends, because only a final response shows what the state must contain.
-func (l *load) insist(ctx context.Context, random *rand.Rand, method, path, key, body string) (answer, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insistLimit)
+func (l *load) writeWithRetry(ctx context.Context, random *rand.Rand, method, path, key, body string) (answer, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeRetryLimit)
 	defer cancel()
 	var last error
 	for {
@@ -122,7 +122,7 @@ func (l *load) insist(ctx context.Context, random *rand.Rand, method, path, key,
 			last = fmt.Errorf("%s: status %d: %s", s.name, a.status, a.body)
 		}
 		if !wait.For(ctx, time.Duration(5+random.IntN(30))*time.Millisecond) {
-			return answer{}, fmt.Errorf("no answer within %v: %w", insistLimit, last)
+			return answer{}, fmt.Errorf("no answer within %v: %w", writeRetryLimit, last)
 		}
 	}
 }

@@ -19,12 +19,11 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// operationsPerRegister is the number of operations after which clients move to other registers,
-// because the time for a check grows faster than a register's history.
+// operationsPerRegister is the number of operations after which clients move to other registers. The time for a
+// linearizability check grows faster than the length of a register's history.
 const operationsPerRegister = 120
 
-// registers are packages that clients write and read at random. A single order of operations must
-// explain all results.
+// registers are packages that clients write and read at random. The history of these operations must be linearizable.
 type registers struct {
 	start time.Time
 
@@ -53,8 +52,8 @@ func (r *registers) add(op porcupine.Operation) {
 	r.history = append(r.history, op)
 }
 
-// client reads and writes until ctx ends, each time at a random server. It never retries a write;
-// the judge works out whether the write took effect.
+// client reads and writes until ctx ends, each time at a random server. It never retries a write; the linearizability
+// checker works out whether the write took effect.
 func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Rand) {
 	number := id
 	for n := 0; ctx.Err() == nil; n++ {
@@ -66,7 +65,8 @@ func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Ra
 				pauseFor(ctx, random)
 			}
 		} else if known := r.write(ctx, l, s, number, name, fmt.Sprintf("%d-%d", id, n)); !known {
-			// After an unknown outcome, the client continues under a new id.
+			// After a write with an unknown outcome, the client continues under a new id, because that write counts as
+			// still in progress.
 			r.mu.Lock()
 			number = r.clients
 			r.clients++
@@ -76,7 +76,7 @@ func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Ra
 	}
 }
 
-// read records the result of a read, unless the read failed.
+// read reads a register, and adds the result to the history. If the read fails, it adds nothing and returns false.
 func (r *registers) read(ctx context.Context, l *load, s *server, client int, name string) bool {
 	begun := r.now()
 	a, err := l.cluster.get(ctx, s, "/api/v1/packages/"+name)
@@ -95,7 +95,8 @@ func (r *registers) read(ctx context.Context, l *load, s *server, client int, na
 	return true
 }
 
-// write records a write, and reports whether its outcome is known.
+// write writes a register, adds the write to the history unless it certainly had no effect, and reports whether its
+// outcome is known.
 func (r *registers) write(ctx context.Context, l *load, s *server, client int, name, value string) bool {
 	op := porcupine.Operation{ClientId: client, Input: storagetest.RegisterOperation{Key: name, Value: value}, Call: r.now(), Output: ""}
 	a, err := l.cluster.send(ctx, s, http.MethodPut, "/api/v1/packages/"+name, "", packageOf(name, value))
@@ -104,7 +105,7 @@ func (r *registers) write(ctx context.Context, l *load, s *server, client int, n
 	case err == nil && a.ok():
 		r.add(op)
 		l.operations.Add(1)
-	case notMade(a, err):
+	case hadNoEffect(a, err):
 		pauseFor(ctx, rand.New(rand.NewPCG(uint64(op.Call), 0)))
 	default:
 		op.Return = math.MaxInt64
@@ -114,20 +115,19 @@ func (r *registers) write(ctx context.Context, l *load, s *server, client int, n
 	return true
 }
 
-// judge searches for an order that explains the history, and then clears the history. No operation
-// may be in progress.
-func (r *registers) judge(dir string) error {
+// verify checks that the history is linearizable, and clears it. No operation may be in progress.
+func (r *registers) verify(dir string) error {
 	r.mu.Lock()
 	history := r.history
 	r.history = nil
 	// A register that has been checked is never used again.
 	r.begun += 4 * operationsPerRegister
 	r.mu.Unlock()
-	switch result, info := porcupine.CheckOperationsVerbose(storagetest.Registers, history, judgeLimit); result {
+	switch result, info := porcupine.CheckOperationsVerbose(storagetest.Registers, history, linearizabilityLimit); result {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Unknown:
-		return fmt.Errorf("%w: no order was found for %d operations within %v", ErrInvalid, len(history), judgeLimit)
+		return fmt.Errorf("%w: no order was found for %d operations within %v", ErrInconclusive, len(history), linearizabilityLimit)
 	default:
 		path := filepath.Join(dir, "registers.html")
 		if err := porcupine.VisualizePath(storagetest.Registers, info, path); err != nil {

@@ -20,15 +20,16 @@ import (
 
 const (
 	ledgerKey = "ledger"
-	// restoreLimit allows a restore to meet all faults between two calm periods.
+	// restoreLimit is how long one step of a restore may take. It is long enough for the step to be hit by all faults
+	// between two fault-free periods.
 	restoreLimit = 2 * siteLimit
-	// importTimeout outlasts a node's own wait for a leader. An import has no idempotency key, so one that the client
-	// has given up may still overwrite the next one.
+	// importTimeout is longer than a node's own wait for a leader. An import has no idempotency key, so an import that
+	// the client has given up on could still be applied later, and overwrite the next import.
 	importTimeout = 45 * time.Second
 )
 
-// restorer is the client of the deployment ledgerKey, on a volume at one site. Again and again it backs the objects
-// up, spoils them and restores the backup. The judge reads fault while clients pause.
+// restorer is the client of the deployment ledgerKey, which has a volume at one site. In a loop, it backs the objects
+// up, overwrites them, and restores the backup. load.verify reads the field fault while the clients are paused.
 type restorer struct {
 	load   *load
 	site   *site
@@ -52,16 +53,16 @@ func (r *restorer) run(ctx context.Context) {
 }
 
 func (r *restorer) deploy(ctx context.Context) error {
-	_, err := r.load.insist(ctx, r.random, http.MethodPut, "/api/v1/packages/"+ledgerKey, ledgerKey, persistentPackage(ledgerKey))
+	_, err := r.load.writeWithRetry(ctx, r.random, http.MethodPut, "/api/v1/packages/"+ledgerKey, ledgerKey, persistentPackage(ledgerKey))
 	if err == nil {
-		_, err = r.load.insist(ctx, r.random, http.MethodPost, "/api/v1/deployments", ledgerKey+"-deployment", fmt.Sprintf(
+		_, err = r.load.writeWithRetry(ctx, r.random, http.MethodPost, "/api/v1/deployments", ledgerKey+"-deployment", fmt.Sprintf(
 			`{"key":%[1]q,"package_name":%[1]q,"class_key":"A","target_envs":[%[2]q],"functions":[{"function_key":"A.f","provision_config":{"container_image":"example.com/f:1"}}]}`,
 			ledgerKey, r.site.name))
 	}
 	return err
 }
 
-// call repeats a request at any server, until it succeeds and accept takes its answer.
+// call retries a request at random servers until the request succeeds and accept returns nil for the response body.
 func (r *restorer) call(ctx context.Context, method, path, key, body string, accept func(body []byte) error) error {
 	return r.callWithin(ctx, requestTimeout, method, path, key, body, accept)
 }
@@ -79,7 +80,7 @@ func (r *restorer) callWithin(ctx context.Context, timeout time.Duration, method
 	})
 }
 
-// export returns a whole export.
+// export requests an export of objects, and retries until it gets one that is not truncated.
 func (r *restorer) export(ctx context.Context, path string) (file string, err error) {
 	err = r.call(ctx, http.MethodPost, path, "", "", func(body []byte) error {
 		if file = string(body); !strings.Contains(file, "\n"+`{"count":`) {

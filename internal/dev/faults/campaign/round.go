@@ -22,11 +22,12 @@ import (
 type Options struct {
 	// Dir is an empty directory for the round's files.
 	Dir string
-	// Program was built by the package instrument, with these failpoints.
+	// Program is the path of the oprc-pm binary that package instrument has built. Failpoints lists the failpoints in
+	// it.
 	Program    string
 	Failpoints []string
-	// Earlier is the program of an earlier release to upgrade from, or "" for none.
-	Earlier string
+	// EarlierProgram is the program of an earlier release to upgrade from, or "" for none.
+	EarlierProgram string
 	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
 	Etcd string
 	// Seed determines the faults. The same seed gives the same faults, though never with exactly
@@ -41,51 +42,53 @@ type Options struct {
 
 // Result is what a round did.
 type Result struct {
-	// Struck counts faults by kind.
-	Struck map[string]int
-	// Operations counts the client operations that were checked, and Calms the full checks.
-	Operations int64
-	Calms      int
+	// FaultCounts counts the injected faults by kind.
+	FaultCounts map[string]int
+	// Operations counts the client operations that were checked. Verifications counts how often all guarantees were
+	// checked.
+	Operations    int64
+	Verifications int
 	// Restores counts the restores of objects that were checked.
 	Restores int64
 }
 
 // Add adds the result of another round.
 func (r *Result) Add(other Result) {
-	for kind, count := range other.Struck {
-		r.Struck[kind] += count
+	for kind, count := range other.FaultCounts {
+		r.FaultCounts[kind] += count
 	}
 	r.Operations += other.Operations
-	r.Calms += other.Calms
+	r.Verifications += other.Verifications
 	r.Restores += other.Restores
 }
 
 func (r Result) String() string {
 	faults := 0
-	for _, count := range r.Struck {
+	for _, count := range r.FaultCounts {
 		faults += count
 	}
 	return fmt.Sprintf("%d faults of %d kinds, %d operations and %d restores of objects checked, all as it should be %d times",
-		faults, len(r.Struck), r.Operations, r.Restores, r.Calms)
+		faults, len(r.FaultCounts), r.Operations, r.Restores, r.Verifications)
 }
 
-// leastOperations is the minimum average number of operations per second for a round to be
+// minOperationsPerSecond is the minimum average number of operations per second for a round to be
 // conclusive.
-const leastOperations = 20
+const minOperationsPerSecond = 20
 
-// round is one control plane under fire.
+// round is one test run: a control plane, the load on it, and the state of the injected faults.
 type round struct {
 	Options
 	*cluster
 	load   *load
 	random *rand.Rand
 	result Result
-	// sacrificed is set when a server has lost its data. That may happen to only one server between
-	// two calm periods.
-	sacrificed bool
-	// victim is the server that may lose its data or its vote until the next calm period.
+	// dataLost is set when a server has lost its data. Only one server may lose its data between two fault-free
+	// periods.
+	dataLost bool
+	// victim is the only server that may lose its data or its vote until the next fault-free period.
 	victim *server
-	// copied is set once the victim's disk was copied. It then stays the victim.
+	// copied is set once the victim's disk has been copied. That server then stays the victim for the rest of the
+	// round.
 	copied bool
 	// twinned is set while the spare machine runs under the identity of a server.
 	twinned bool
@@ -95,14 +98,14 @@ func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 77)) 
 
 // Run runs one round. An error describes the guarantee that was violated.
 func Run(ctx context.Context, o Options) (result Result, err error) {
-	r := &round{Options: o, random: newRandom(o.Seed), result: Result{Struck: map[string]int{}}}
+	r := &round{Options: o, random: newRandom(o.Seed), result: Result{FaultCounts: map[string]int{}}}
 	form := randomShape(r.random)
-	form.Program, form.Etcd = cmp.Or(o.Earlier, o.Program), o.Etcd
-	if o.Earlier == "" { // earlier releases refuse a join
+	form.Program, form.Etcd = cmp.Or(o.EarlierProgram, o.Program), o.Etcd
+	if o.EarlierProgram == "" { // earlier releases refuse a join
 		form.Sites = siteCount
 	}
-	o.Log.Info("round", "seed", o.Seed, "servers", form.Servers, "log_store", form.LogStore, "upgraded", o.Earlier != "", "etcd", o.Etcd != "")
-	if r.cluster, err = raise(ctx, o.Dir, o.Program, form); err != nil {
+	o.Log.Info("round", "seed", o.Seed, "servers", form.Servers, "log_store", form.LogStore, "upgraded", o.EarlierProgram != "", "etcd", o.Etcd != "")
+	if r.cluster, err = startCluster(ctx, o.Dir, o.Program, form); err != nil {
 		return r.result, err
 	}
 	defer func() {
@@ -117,14 +120,14 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	defer r.load.close()
 	begun := time.Now()
 	for time.Since(begun) < o.Duration {
-		if err := r.trouble(ctx); err != nil {
+		if err := r.injectFaults(ctx); err != nil {
 			return r.result, err
 		}
 		if err := r.calm(ctx); err != nil {
 			return r.result, err
 		}
 	}
-	if r.Earlier != "" {
+	if r.EarlierProgram != "" {
 		r.upgradeAll()
 		if err := r.calm(ctx); err != nil {
 			return r.result, err
@@ -134,21 +137,21 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	if r.load.restorer != nil {
 		r.result.Restores = r.load.restorer.done.Load()
 	}
-	if least := int64(time.Since(begun).Seconds() * leastOperations); r.result.Operations < least {
-		return r.result, fmt.Errorf("%w: %d operations, want at least %d", ErrInvalid, r.result.Operations, least)
+	if least := int64(time.Since(begun).Seconds() * minOperationsPerSecond); r.result.Operations < least {
+		return r.result, fmt.Errorf("%w: %d operations, want at least %d", ErrInconclusive, r.result.Operations, least)
 	}
 	return r.result, nil
 }
 
-// trouble injects faults in consecutive groups of up to three.
-func (r *round) trouble(ctx context.Context) error {
+// injectFaults injects several groups of faults, one group after another. A group has up to three simultaneous faults.
+func (r *round) injectFaults(ctx context.Context) error {
 	for range 3 + r.random.IntN(4) {
 		var names []string
 		var undo []func() error
 		var err error
 		for range 1 + r.random.IntN(3) {
 			kind := r.pick()
-			end, e := kind.strike(ctx, r)
+			end, e := kind.inject(ctx, r)
 			if e != nil {
 				err = fmt.Errorf("%s: %w", kind.name, e)
 				break
@@ -156,7 +159,7 @@ func (r *round) trouble(ctx context.Context) error {
 			if end == nil {
 				continue // The fault found no target.
 			}
-			r.result.Struck[kind.name]++
+			r.result.FaultCounts[kind.name]++
 			names = append(names, kind.name)
 			undo = append(undo, end)
 		}
@@ -184,7 +187,7 @@ func (r *round) pick() kind {
 	switch {
 	case r.Etcd != "":
 		all = kindsForEtcd
-	case r.Earlier != "":
+	case r.EarlierProgram != "":
 		all = kindsForReleases
 	}
 	for _, k := range all {
@@ -201,16 +204,16 @@ func (r *round) calm(ctx context.Context) error {
 	if err := r.heal(); err != nil {
 		return err
 	}
-	if err := r.load.judge(ctx, r.result.Calms); err != nil {
+	if err := r.load.verify(ctx, r.result.Verifications); err != nil {
 		return err
 	}
-	r.result.Calms++
-	r.sacrificed = false
+	r.result.Verifications++
+	r.dataLost = false
 	if !r.copied {
 		r.victim = nil
 	}
 	for _, s := range r.servers {
-		s.mendable(false)
+		s.setAutoRecover(false)
 	}
 	r.Log.Debug("all is as it should be", "operations", r.load.operations.Load(), "took", time.Since(begun).Round(time.Millisecond))
 	return nil
@@ -222,7 +225,7 @@ func (r *round) keep() error {
 	for _, s := range r.servers {
 		s.hold()
 		s.kill()
-		err = errors.Join(err, disk.Copy(filepath.Join(r.Dir, s.name+".data"), s.disk.Data()))
+		err = errors.Join(err, disk.Copy(filepath.Join(r.Dir, s.name+".data"), s.disk.BackingDir()))
 	}
 	return err
 }

@@ -20,8 +20,8 @@ import (
 // restartPause is the delay before a server that exited is restarted, as a supervisor would.
 const restartPause = 300 * time.Millisecond
 
-// server is one node of the control plane, with its own host and disk. It is restarted whenever it
-// exits, unless it is being held.
+// server is one node of the control plane, with its own host and disk. It is restarted whenever it exits, unless a call
+// of hold keeps it down.
 type server struct {
 	name  string
 	host  *fabric.Host
@@ -29,22 +29,23 @@ type server struct {
 	dir   string
 	args  []string
 	clock string
-	// points are the failpoints that were set since the last calm period.
+	// points are the failpoints that were set since the last fault-free period.
 	points []string
 
 	mu sync.Mutex // guards what follows
-	// program may change from one start to the next.
+	// program is the path of the binary. It may change from one start to the next.
 	program string
 	process *process
-	// held counts the holds that keep it from starting.
+	// held counts the calls of hold that have not been released. The server is not started while held is above 0.
 	held int
-	// mended is true if a simulated operator follows the server's instructions.
-	mended bool
-	wake   chan struct{}
+	// autoRecover is true if the recovery command that the server printed when it exited is run before the next start,
+	// as an operator would do.
+	autoRecover bool
+	wake        chan struct{}
 }
 
-// tend keeps restarting the server until ctx ends, and then stops it.
-func (s *server) tend(ctx context.Context) error {
+// supervise keeps restarting the server until ctx ends, and then stops it.
+func (s *server) supervise(ctx context.Context) error {
 	for {
 		p, err := s.start(ctx)
 		if p == nil {
@@ -60,18 +61,18 @@ func (s *server) tend(ctx context.Context) error {
 	}
 }
 
-// start starts the process as soon as the server is no longer held.
+// start waits until no call of hold keeps the server down, and then starts the process.
 func (s *server) start(ctx context.Context) (*process, error) {
 	for {
 		s.mu.Lock()
 		if s.held == 0 {
 			defer s.mu.Unlock()
-			// A caller that holds the server also waits for the operator.
-			if err := s.mend(); err != nil {
+			// The recovery command runs under mu, so a caller of hold also waits for it to finish.
+			if err := s.runRecovery(); err != nil {
 				return nil, err
 			}
 			p, err := launch(s.host, s.program, filepath.Join(s.dir, s.name+".log"),
-				[]string{clock.Variable + "=" + s.clock, "GOFAIL_HTTP=" + failpointAddress, "GOMAXPROCS=2"}, s.args...)
+				[]string{clock.OffsetFileEnv + "=" + s.clock, "GOFAIL_HTTP=" + failpointAddress, "GOMAXPROCS=2"}, s.args...)
 			if err != nil {
 				return nil, fmt.Errorf("start %s: %w", s.name, err)
 			}
@@ -120,7 +121,7 @@ func (s *server) hold() (release func()) {
 	}
 }
 
-// setClock makes the server's wall clock wrong.
+// setClock shifts the server's wall clock by the given offset. 0 makes the clock correct again.
 func (s *server) setClock(by time.Duration) error {
 	next := s.clock + ".next"
 	if err := os.WriteFile(next, []byte(by.String()), 0o600); err != nil {

@@ -31,7 +31,7 @@ type sim struct {
 	name, program, dir string
 	protocol           model.ClusterProtocol
 	host               *fabric.Host
-	// journal is what the judge has read; only the judge uses it.
+	// journal summarizes the calls that verifyJournals has read so far. Only verifyJournals uses it.
 	journal journal
 
 	mu      sync.Mutex // guards process and started
@@ -39,7 +39,7 @@ type sim struct {
 	started int // number of starts
 }
 
-// simCall is an entry of a simulated cluster's journal.
+// simCall is one CRM call in a simulated cluster's call log.
 type simCall struct {
 	Seq    uint64 `json:"seq"`
 	Name   string `json:"name"`
@@ -73,8 +73,8 @@ func (s *sim) url() string {
 	return "http://" + s.address(simPort)
 }
 
-// tend runs the simulated cluster until ctx ends.
-func (s *sim) tend(ctx context.Context) error {
+// supervise runs the simulated cluster until ctx ends.
+func (s *sim) supervise(ctx context.Context) error {
 	started := func(p *process) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *sim) tend(ctx context.Context) error {
 		"--latency", "2ms", "--time-to-running", "100ms", "--journal-size", "2000000", "--log-level", "warn")
 }
 
-// runs returns the number of runs, including the current one.
+// runs returns how many times the simulator's process has been started.
 func (s *sim) runs() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +102,7 @@ func (s *sim) signal(sig syscall.Signal) {
 	}
 }
 
-// control calls the simulator itself, which simulated faults do not affect.
+// control calls the simulator's control API, which simulated faults do not affect.
 func (s *sim) control(ctx context.Context, client *http.Client, method, path, body string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

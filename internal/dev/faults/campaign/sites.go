@@ -28,22 +28,23 @@ const (
 	everywhereKey        = "everywhere"
 	// salesKey is a deployment at all sites whose changes are collected.
 	salesKey = "sales"
-	// siteLimit allows an agent to notice a dead tunnel and to wait out its longest pause, and the leader to
-	// carry out the last change.
+	// siteLimit is how long a site may take to recover. It allows an agent to notice a dead tunnel and to wait out its
+	// longest backoff, and the leader to carry out the last change.
 	siteLimit = 90 * time.Second
 )
 
-// site is a simulated platform with an agent, on its own host. The platform listens only on that host's
-// loopback. It runs one class with objects in memory, in a deployment that has the site's name. It also runs
-// the deployment everywhereKey on a volume; the first site's deployer changes that.
+// site is a simulated platform with an agent, on its own host. The platform listens only on that host's loopback. It
+// runs one class with objects in memory, in a deployment that has the site's name. It also runs the deployment
+// everywhereKey on a volume, which only the first site's client updates.
 type site struct {
 	name  string
 	host  *fabric.Host
 	agent atomic.Pointer[process]
-	// The deployer writes image, the class's newest one, and fault. The judge reads them while clients pause.
+	// image is the newest image that was deployed, and fault is the error that stopped the site's client. The method
+	// deploy writes both, and verify reads them while the clients are paused.
 	image string
 	fault error
-	// calls is the count in an object of each deployment, as the judge last saw it.
+	// calls maps each deployment to the call count of its counter object, as verify last saw it.
 	calls map[string]int
 }
 
@@ -57,10 +58,10 @@ func (c *cluster) secureAPI() (string, error) {
 	_, err := folder.Init("faults")
 	return fmt.Sprintf("server: {https_addr: '0.0.0.0:%d', tls: {cert_file: %q, key_file: %q}}\n",
 			httpsPort, filepath.Join(folder.Path, "all", pki.APICert), filepath.Join(folder.Path, "all", pki.APIKey)),
-		errors.Join(err, folder.Node("all", hosts, 24*time.Hour))
+		errors.Join(err, folder.CreateNode("all", hosts, 24*time.Hour))
 }
 
-// addSite joins a site, and keeps its processes running.
+// addSite joins a site to the control plane, and keeps the site's processes running.
 func (c *cluster) addSite(ctx context.Context, i int) (err error) {
 	s := &site{name: fmt.Sprint("site-", i), calls: map[string]int{}}
 	if s.host, err = c.fabric.Add(s.name); err != nil {
@@ -78,14 +79,14 @@ func (c *cluster) addSite(ctx context.Context, i int) (err error) {
 	}
 	path, crm := filepath.Join(c.dir, s.name), fmt.Sprint("127.0.0.1:", simGRPCPort)
 	keep := func(started func(*process), args ...string) {
-		c.tend(ctx, func(ctx context.Context) error {
+		c.supervise(ctx, func(ctx context.Context) error {
 			return keepRunning(ctx, started, s.host, c.program, path+"."+args[0]+".log", []string{"OPRC_TOKEN=" + ticket.Token}, args...)
 		})
 	}
 	keep(func(*process) {}, "crm-sim", "--name", s.name, "--as", "platform", "--second", "20ms", "--listen", fmt.Sprint("127.0.0.1:", simPort),
 		"--grpc-listen", crm, "--kubeconfig", path+".kubeconfig", "--log-level", "warn")
 	keep(s.agent.Store, "agent", "--cluster", s.name, "--server", strings.Join(servers, ","), "--crm-url", "http://"+crm,
-		"--kubeconfig", path+".kubeconfig", "--modules-dir", path, "--ca-file", filepath.Join(c.dir, "pki", pki.AuthorityCert(pki.API)))
+		"--kubeconfig", path+".kubeconfig", "--modules-dir", path, "--ca-file", filepath.Join(c.dir, "pki", pki.AuthorityCertFile(pki.UseAPI)))
 	c.sites = append(c.sites, s)
 	return nil
 }
@@ -102,10 +103,10 @@ func (c *cluster) postJSON(ctx context.Context, s *server, path, body string, in
 func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 	d := &deployer{load: l, id: id, random: random}
 	l.open.RLock()
-	_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/counter", s.name, strings.Replace(packageOf("counter", "1"), `"stateless":true`, `"stateless":false`, 1))
+	_, s.fault = l.writeWithRetry(ctx, random, http.MethodPut, "/api/v1/packages/counter", s.name, strings.Replace(packageOf("counter", "1"), `"stateless":true`, `"stateless":false`, 1))
 	first := s == l.cluster.sites[0]
 	if first && s.fault == nil {
-		_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey, persistentPackage("till"))
+		_, s.fault = l.writeWithRetry(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey, persistentPackage("till"))
 	}
 	if first && s.fault == nil {
 		s.fault = deploySales(ctx, l, random)
@@ -120,7 +121,8 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 			d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%q,"package_name":"till","class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},`+
 				`"functions":[{"function_key":"A.f","provision_config":{"container_image":%q}}]}`, everywhereKey, s.image), 0)
 		}
-		// The judge needs no count of these sales, because its own follows them.
+		// The result of this call is ignored, because verify later makes a call of its own and takes the count from
+		// that.
 		_ = l.cluster.postJSON(ctx, l.cluster.servers[random.IntN(len(l.cluster.servers))], s.counterPath(salesKey), "", new(any))
 		s.fault = errors.Join(d.faults...)
 		l.open.RUnlock()
@@ -129,9 +131,9 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 }
 
 func deploySales(ctx context.Context, l *load, random *rand.Rand) error {
-	_, err := l.insist(ctx, random, http.MethodPut, "/api/v1/packages/"+salesKey, salesKey, persistentPackage(salesKey))
+	_, err := l.writeWithRetry(ctx, random, http.MethodPut, "/api/v1/packages/"+salesKey, salesKey, persistentPackage(salesKey))
 	if err == nil {
-		_, err = l.insist(ctx, random, http.MethodPost, "/api/v1/deployments", salesKey+"-deployment", fmt.Sprintf(
+		_, err = l.writeWithRetry(ctx, random, http.MethodPost, "/api/v1/deployments", salesKey+"-deployment", fmt.Sprintf(
 			`{"key":%[1]q,"package_name":%[1]q,"class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},"backup":{"interval":"24h","changes":true},`+
 				`"functions":[{"function_key":"A.f","provision_config":{"container_image":"example.com/f:1"}}]}`, salesKey))
 	}
@@ -147,20 +149,22 @@ func persistentPackage(name string) string {
 	return strings.NewReplacer(`"stateless":true`, `"stateless":false`, `"key":"A",`, `"key":"A","state_spec":{"persistent":true},`).Replace(packageOf(name, "1"))
 }
 
-// judge checks that the newest image answers through every server, and that an object has kept its count.
-func (s *site) judge(ctx context.Context, c *cluster) error {
+// verify checks that calls through every server reach the newest image, and that the counter objects have lost no
+// counts.
+func (s *site) verify(ctx context.Context, c *cluster) error {
 	if s.fault != nil {
 		return s.fault
 	}
 	counted := s.calls[salesKey]
-	return errors.Join(s.judgeClass(ctx, c, s.name, s.image), s.judgeClass(ctx, c, everywhereKey, c.sites[0].image),
-		s.judgeClass(ctx, c, salesKey, "example.com/f:1"), s.judgeChanges(ctx, c, counted))
+	return errors.Join(s.verifyClass(ctx, c, s.name, s.image), s.verifyClass(ctx, c, everywhereKey, c.sites[0].image),
+		s.verifyClass(ctx, c, salesKey, "example.com/f:1"), s.verifyChanges(ctx, c, counted))
 }
 
 var countedCalls = regexp.MustCompile(`"calls":(\d+)`)
 
-// judgeChanges checks that the collected changes have a count from before the last faults.
-func (s *site) judgeChanges(ctx context.Context, c *cluster, counted int) error {
+// verifyChanges checks that the changes collected from the site have the counter at counted or above. counted is its
+// value from before the last faults.
+func (s *site) verifyChanges(ctx context.Context, c *cluster, counted int) error {
 	if counted == 0 {
 		return nil
 	}
@@ -175,7 +179,7 @@ func (s *site) judgeChanges(ctx context.Context, c *cluster, counted int) error 
 	})
 }
 
-func (s *site) judgeClass(ctx context.Context, c *cluster, key, image string) (err error) {
+func (s *site) verifyClass(ctx context.Context, c *cluster, key, image string) (err error) {
 	for _, server := range c.servers {
 		if err != nil {
 			break
@@ -221,7 +225,8 @@ func (s *site) signal(sig syscall.Signal) {
 	}
 }
 
-// atSite turns a fault on at a random site, and later off.
+// atSite returns a fault that calls set for a random site: with true when the fault starts, and with false when it
+// ends.
 func atSite(set func(r *round, s *site, on bool)) func(context.Context, *round) (func() error, error) {
 	return func(_ context.Context, r *round) (func() error, error) {
 		if len(r.sites) == 0 {
@@ -240,8 +245,8 @@ func uplink(faulty fabric.Link) func(context.Context, *round) (func() error, err
 			link = faulty
 		}
 		for _, server := range r.servers {
-			r.fabric.Set(s.host, server.host, link)
-			r.fabric.Set(server.host, s.host, link)
+			r.fabric.SetLink(s.host, server.host, link)
+			r.fabric.SetLink(server.host, s.host, link)
 		}
 	})
 }

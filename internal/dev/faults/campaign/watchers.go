@@ -22,18 +22,18 @@ import (
 type watcher struct {
 	client *client.Client
 	id     int
-	// since is the index that it starts from.
+	// since is the Raft index at which the watch starts.
 	since uint64
 
 	mu sync.Mutex // guards what follows
 	// seen holds the changes in order of arrival.
 	seen []seen
-	// anew counts how often it had to start over because a server no longer had the next changes.
-	// The server reported that, so it does not count as a gap.
-	anew int
-	// whole is false from then until the next check.
-	whole bool
-	err   error
+	// restarts counts how often the watch had to start over because a server no longer had the next changes. The server
+	// reported that with CodeGone, so the missed changes are no violation.
+	restarts int
+	// isComplete is false if the watch has started over since the last check, and may therefore have missed changes.
+	isComplete bool
+	err        error
 }
 
 type seen struct {
@@ -48,11 +48,11 @@ func newWatcher(c *cluster, id int, since uint64) (*watcher, error) {
 	for i := range c.servers {
 		cfg.Servers = append(cfg.Servers, "http://"+c.servers[(id+i)%len(c.servers)].address(apiPort))
 	}
-	cfg.Timeout = insistLimit
+	cfg.Timeout = writeRetryLimit
 	// Streams outlive the timeout of single requests.
 	cfg.HTTP = &http.Client{Transport: c.http.Transport}
 	api, err := client.New(cfg)
-	return &watcher{client: api, id: id, since: since, whole: true}, err
+	return &watcher{client: api, id: id, since: since, isComplete: true}, err
 }
 
 // run watches until ctx ends.
@@ -82,15 +82,15 @@ func (w *watcher) lost(err error) (since uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if answered, ok := errors.AsType[*client.Error](err); ok && answered.Code == model.CodeGone {
-		w.anew++
-		w.whole = false
-		return answered.Oldest
+		w.restarts++
+		w.isComplete = false
+		return answered.OldestIndex
 	}
 	w.err = errors.Join(w.err, fmt.Errorf("watcher %d: %w", w.id, err))
 	return 0
 }
 
-// reached returns an error unless a change has been seen.
+// reached returns an error unless the watcher has seen a change to the named package.
 func (w *watcher) reached(name string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -103,9 +103,9 @@ func (w *watcher) reached(name string) error {
 	return nil
 }
 
-// judge checks that the changes arrived in order, and that each write arrived exactly once. It then
+// verify checks that the changes arrived in order, and that each write arrived exactly once. It then
 // clears the changes.
-func (w *watcher) judge(writes []made) error {
+func (w *watcher) verify(writes []ackedWrite) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	err := w.err
@@ -121,10 +121,10 @@ func (w *watcher) judge(writes []made) error {
 		}
 	}
 	for _, m := range writes {
-		if w.whole && times[seen{m.index, m.name}] == 0 {
+		if w.isComplete && times[seen{m.index, m.name}] == 0 {
 			err = errors.Join(err, fmt.Errorf("watcher %d did not see the change of %s to version %s at index %d", w.id, m.name, m.version, m.index))
 		}
 	}
-	w.seen, w.whole = nil, true
+	w.seen, w.isComplete = nil, true
 	return err
 }

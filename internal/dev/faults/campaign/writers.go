@@ -20,16 +20,16 @@ type writer struct {
 
 	sent     int
 	rewrites int
-	// created holds the acknowledged creates. made holds, by index, all acknowledged writes that
+	// created holds the names of the packages whose creation was acknowledged. acked holds all acknowledged writes that
 	// have not yet been checked against the watchers.
 	created []string
-	made    []made
+	acked   []ackedWrite
 	last    *request
 	faults  []error
 }
 
-// made is a write as a watcher must see it.
-type made struct {
+// ackedWrite is an acknowledged write, which every watcher must see.
+type ackedWrite struct {
 	index         uint64
 	name, version string
 }
@@ -74,7 +74,7 @@ func (w *writer) rewrite(ctx context.Context) bool {
 func (w *writer) write(ctx context.Context, method, path, name, version string) bool {
 	w.sent++
 	r := &request{method: method, path: path, key: fmt.Sprintf("w%d-%d", w.id, w.sent), body: packageOf(name, version)}
-	a, err := w.load.insist(ctx, w.random, r.method, r.path, r.key, r.body)
+	a, err := w.load.writeWithRetry(ctx, w.random, r.method, r.path, r.key, r.body)
 	if err == nil && !a.ok() {
 		err = fmt.Errorf("status %d: %s", a.status, a.body)
 	}
@@ -83,7 +83,7 @@ func (w *writer) write(ctx context.Context, method, path, name, version string) 
 		return false
 	}
 	r.status, r.index = a.status, a.index
-	w.made = append(w.made, made{a.index, name, version})
+	w.acked = append(w.acked, ackedWrite{a.index, name, version})
 	w.last = r
 	return true
 }
@@ -92,11 +92,11 @@ func (w *writer) write(ctx context.Context, method, path, name, version string) 
 // change.
 func (w *writer) repeat(ctx context.Context) {
 	before := w.last
-	// Make another write in between, which would be undone if before were applied again.
+	// Make another write in between. If the server wrongly applied the resent request again, it would undo this write.
 	if before == nil || !w.rewrite(ctx) {
 		return
 	}
-	a, err := w.load.insist(ctx, w.random, before.method, before.path, before.key, before.body)
+	a, err := w.load.writeWithRetry(ctx, w.random, before.method, before.path, before.key, before.body)
 	if err == nil && (a.status != before.status || a.index != before.index) {
 		err = fmt.Errorf("status %d at index %d, was %d at index %d", a.status, a.index, before.status, before.index)
 	}
@@ -112,8 +112,8 @@ type storedPackage struct {
 	Generation int    `json:"generation"`
 }
 
-// judge compares a server's packages with the expected ones.
-func (w *writer) judge(packages map[string]storedPackage) error {
+// verify compares a server's packages with the expected ones.
+func (w *writer) verify(packages map[string]storedPackage) error {
 	var err error
 	for _, name := range w.created {
 		switch got, found := packages[name]; {

@@ -10,15 +10,15 @@ import (
 	"unsafe"
 )
 
-// Variable is the environment variable that names the file. The file holds a duration, and is
-// reread continually. Without it, the clock is correct.
-const Variable = "OPRC_FAULTS_CLOCK"
+// OffsetFileEnv is the environment variable that names the file with the clock's offset. The file holds a duration, and
+// is reread continually. Without the file, the clock is correct.
+const OffsetFileEnv = "OPRC_FAULTS_CLOCK"
 
 // shift is the clock's offset in seconds.
 var shift atomic.Int64
 
 func init() {
-	if path := os.Getenv(Variable); path != "" {
+	if path := os.Getenv(OffsetFileEnv); path != "" {
 		follow(path)
 		go func() {
 			for range time.NewTicker(20 * time.Millisecond).C {
@@ -41,8 +41,8 @@ func follow(path string) {
 // Now is time.Now on the shifted clock.
 func Now() time.Time {
 	now := time.Now()
-	// In a time that was just read, the first word holds the wall clock's seconds above 30 bits of
-	// nanoseconds. The monotonic reading is in the second word.
+	// In a time.Time from time.Now, the first word holds the wall clock's seconds above 30 bits of nanoseconds. The
+	// monotonic reading is in the second word, so this shifts only the wall clock.
 	*(*uint64)(unsafe.Pointer(&now)) += uint64(shift.Load()) << 30
 	return now
 }

@@ -19,7 +19,7 @@ import (
 type Disk struct {
 	// Dir is the mount point.
 	Dir string
-	// store holds the files themselves.
+	// store is the tmpfs directory that holds the actual files behind the mount point.
 	store  string
 	server *fuse.Server
 
@@ -29,12 +29,12 @@ type Disk struct {
 	ops    map[Op]int
 	hits   int
 
-	// writing guards lost, so that changes are made and recorded one at a time.
+	// writing guards the field lost, so that changes to files are made and recorded one at a time.
 	writing sync.Mutex
 	lost    unsynced
 }
 
-// New creates an empty directory and a disk in it.
+// New creates the directory dir, and mounts an empty disk of the given size below it.
 func New(dir string, bytes int64) (*Disk, error) {
 	d := &Disk{
 		Dir: filepath.Join(dir, "mounted"), store: filepath.Join(dir, "store"),
@@ -49,7 +49,7 @@ func New(dir string, bytes int64) (*Disk, error) {
 	if err := unix.Mount("disk", d.store, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", bytes)); err != nil {
 		return nil, fmt.Errorf("make a disk in memory: %w", err)
 	}
-	for _, folder := range []string{d.Data(), d.lost.removed} {
+	for _, folder := range []string{d.BackingDir(), d.lost.removed} {
 		if err := os.Mkdir(folder, 0o700); err != nil {
 			return nil, errors.Join(err, unix.Unmount(d.store, 0))
 		}
@@ -60,15 +60,15 @@ func New(dir string, bytes int64) (*Disk, error) {
 	return d, nil
 }
 
-// Data returns the directory that holds the files, bypassing all faults. It may be read at any
-// time, and changed while the disk is not in use.
-func (d *Disk) Data() string { return filepath.Join(d.store, "data") }
+// BackingDir returns the directory that holds the actual files. Access through it bypasses all faults. It may be read
+// at any time, and changed while the disk is not in use.
+func (d *Disk) BackingDir() string { return filepath.Join(d.store, "data") }
 
 func (d *Disk) mount() error {
 	root := &node{disk: d}
-	root.RootData = &fs.LoopbackRoot{Path: d.Data(), RootNode: root}
+	root.RootData = &fs.LoopbackRoot{Path: d.BackingDir(), RootNode: root}
 	var info unix.Stat_t
-	if err := unix.Stat(d.Data(), &info); err != nil {
+	if err := unix.Stat(d.BackingDir(), &info); err != nil {
 		return err
 	}
 	root.RootData.Dev = info.Dev
@@ -83,15 +83,15 @@ func (d *Disk) mount() error {
 	return nil
 }
 
-// LosePower puts the files in a state that a power loss could leave, and returns how much was lost.
-// The disk must not be in use meanwhile.
+// LosePower puts the files in a state that a power loss could leave, and returns the number of lost changes. The disk
+// must not be in use meanwhile.
 func (d *Disk) LosePower(random *rand.Rand) (lost int, err error) {
 	// Unmounting also drops the kernel's cache of the files.
 	if err := d.server.Unmount(); err != nil {
 		return 0, fmt.Errorf("take the disk away: %w", err)
 	}
 	d.writing.Lock()
-	lost, err = d.lost.lose(d.Data(), random)
+	lost, err = d.lost.lose(d.BackingDir(), random)
 	d.writing.Unlock()
 	return lost, errors.Join(err, d.mount())
 }
@@ -119,7 +119,7 @@ func (d *Disk) Load(dir string) error {
 	return d.lost.sync(0)
 }
 
-// Fill fills the disk until only free bytes remain.
+// Fill fills the disk until the given number of bytes remain free.
 func (d *Disk) Fill(free int64) error {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(d.store, &stat); err != nil {
@@ -143,8 +143,8 @@ func (d *Disk) Fill(free int64) error {
 	return errors.Join(err, file.Close())
 }
 
-// Empty frees the space that Fill used.
-func (d *Disk) Empty() error {
+// UndoFill frees the space that Fill used.
+func (d *Disk) UndoFill() error {
 	if err := os.Remove(d.ballast()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}

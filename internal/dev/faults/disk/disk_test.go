@@ -184,7 +184,7 @@ func TestFaults(t *testing.T) {
 	if err := os.WriteFile(path, make([]byte, 2<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("write on a full disk: got %v, want %v", err, syscall.ENOSPC)
 	}
-	if err := d.Empty(); err != nil {
+	if err := d.UndoFill(); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path, make([]byte, 2<<20), 0o600); err != nil {
@@ -192,7 +192,7 @@ func TestFaults(t *testing.T) {
 	}
 
 	struck := make(chan string, 1)
-	d.Add(disk.Fault{Ops: []disk.Op{disk.Sync}, Hang: true, Strike: func(_ disk.Op, path string) { struck <- path }})
+	d.Add(disk.Fault{Ops: []disk.Op{disk.Sync}, Hang: true, OnHit: func(_ disk.Op, path string) { struck <- path }})
 	synced := make(chan struct{})
 	go func() {
 		defer close(synced)

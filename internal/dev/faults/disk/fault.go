@@ -23,7 +23,7 @@ const (
 	Resize Op = "resize"
 )
 
-// Fault describes what happens to operations. It lasts until Heal.
+// Fault describes how file operations are slowed down or made to fail. A fault lasts until Disk.Heal is called.
 type Fault struct {
 	// Ops lists the affected operations; empty means all.
 	Ops []Op
@@ -34,21 +34,20 @@ type Fault struct {
 	Delay time.Duration
 	// Hang makes the operations block.
 	Hang bool
-	// Err, if not 0, is the error that they return.
+	// Err, if not 0, is the error that the affected operations return.
 	Err syscall.Errno
 	// Skip is the number of operations that pass before the fault applies.
 	Skip int
 	// Once ends the fault after the first affected operation.
 	Once bool
-	// Torn lets only the first half of a write reach the file.
-	Torn bool
-	// Strike is called first for each affected operation. The operation does not finish until
-	// Strike returns.
-	Strike func(op Op, path string)
+	// TornWrite lets only the first half of a write reach the file.
+	TornWrite bool
+	// OnHit is called at the start of each affected operation. The operation waits until OnHit returns.
+	OnHit func(op Op, path string)
 }
 
-// struck returns the fault for an operation, and a channel that signals its end.
-func (d *Disk) struck(op Op, path string) (Fault, <-chan struct{}) {
+// faultFor returns the fault that applies to an operation, and a channel that Heal closes.
+func (d *Disk) faultFor(op Op, path string) (Fault, <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ops[op]++
@@ -81,11 +80,12 @@ func (f Fault) hits(op Op, path string) bool {
 	return len(f.Ops) == 0
 }
 
-// suffer applies an operation's fault, and returns the fault and its error.
-func (d *Disk) suffer(op Op, path string) (Fault, syscall.Errno) {
-	f, healed := d.struck(op, path)
-	if f.Strike != nil {
-		f.Strike(op, path)
+// applyFault runs the callback, hang and delay of the fault that applies to an operation. It returns the fault and its
+// error.
+func (d *Disk) applyFault(op Op, path string) (Fault, syscall.Errno) {
+	f, healed := d.faultFor(op, path)
+	if f.OnHit != nil {
+		f.OnHit(op, path)
 	}
 	if f.Hang {
 		<-healed
@@ -117,7 +117,7 @@ func (d *Disk) Heal() {
 	d.healed = make(chan struct{})
 }
 
-// Hits returns the number of affected operations.
+// Hits returns how many operations have been affected by a fault.
 func (d *Disk) Hits() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -25,7 +25,7 @@ func (f *file) PassthroughFd() (int, bool) { return 0, false }
 
 // Read implements fs.FileReader.
 func (f *file) Read(ctx context.Context, into []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
-	if _, errno := f.disk.suffer(Read, f.path); errno != 0 {
+	if _, errno := f.disk.applyFault(Read, f.path); errno != 0 {
 		return nil, errno
 	}
 	return f.LoopbackFile.Read(ctx, into, offset)
@@ -33,8 +33,8 @@ func (f *file) Read(ctx context.Context, into []byte, offset int64) (fuse.ReadRe
 
 // Write implements fs.FileWriter.
 func (f *file) Write(_ context.Context, data []byte, offset int64) (uint32, syscall.Errno) {
-	fault, errno := f.disk.suffer(Write, f.path)
-	if fault.Torn {
+	fault, errno := f.disk.applyFault(Write, f.path)
+	if fault.TornWrite {
 		data = data[:len(data)/2]
 	} else if errno != 0 {
 		return 0, errno
@@ -53,7 +53,7 @@ func (f *file) Write(_ context.Context, data []byte, offset int64) (uint32, sysc
 
 // Allocate implements fs.FileAllocater.
 func (f *file) Allocate(ctx context.Context, offset, size uint64, mode uint32) syscall.Errno {
-	if _, errno := f.disk.suffer(Resize, f.path); errno != 0 {
+	if _, errno := f.disk.applyFault(Resize, f.path); errno != 0 {
 		return errno
 	}
 	f.disk.writing.Lock()

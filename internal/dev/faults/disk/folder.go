@@ -9,15 +9,15 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 )
 
-// folder is an open directory. Syncing it makes names safe, and is subject to faults, as with
-// files.
+// folder is an open directory. Syncing it makes changes to directory entries durable. Faults apply to that sync as they
+// do to the sync of a file.
 type folder struct {
 	folderStream
 	node *node
 }
 
-// folderStream is the interface of the library's open directory, without its sync, which would
-// bypass the disk.
+// folderStream is the interface of go-fuse's open directory without its sync method, which would bypass the faults of
+// the Disk.
 type folderStream interface {
 	fs.FileReaddirenter
 	fs.FileSeekdirer

@@ -25,15 +25,15 @@ func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
 	return &node{LoopbackNode: fs.LoopbackNode{RootData: n.RootData}, disk: n.disk}
 }
 
-// real returns the path at which the file is stored.
+// real returns the path of the node, or of a child of it, in the disk's backing directory.
 func (n *node) real(names ...string) string {
-	return filepath.Join(append([]string{n.disk.Data(), n.Path(n.Root())}, names...)...)
+	return filepath.Join(append([]string{n.disk.BackingDir(), n.Path(n.Root())}, names...)...)
 }
 
 // Create implements fs.NodeCreater.
 func (n *node) Create(ctx context.Context, name string, flags, mode uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
 	path := n.real(name)
-	if _, errno := n.disk.suffer(Create, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Create, path); errno != 0 {
 		return nil, nil, 0, errno
 	}
 	n.disk.writing.Lock()
@@ -81,7 +81,7 @@ func (d *Disk) file(path string, flags uint32) (fs.FileHandle, syscall.Errno) {
 
 // resize truncates or extends a file.
 func (n *node) resize(path string, size int64) (errno syscall.Errno) {
-	if _, errno := n.disk.suffer(Resize, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Resize, path); errno != 0 {
 		return errno
 	}
 	n.disk.writing.Lock()
@@ -114,7 +114,7 @@ func (n *node) Setattr(ctx context.Context, _ fs.FileHandle, in *fuse.SetAttrIn,
 // Fsync implements fs.NodeFsyncer, for files and folders.
 func (n *node) Fsync(_ context.Context, handle fs.FileHandle, _ uint32) syscall.Errno {
 	path := n.real()
-	if _, errno := n.disk.suffer(Sync, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Sync, path); errno != 0 {
 		return errno
 	}
 	n.disk.writing.Lock()
@@ -131,7 +131,7 @@ func (n *node) Fsync(_ context.Context, handle fs.FileHandle, _ uint32) syscall.
 // Mkdir implements fs.NodeMkdirer.
 func (n *node) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	path := n.real(name)
-	if _, errno := n.disk.suffer(Create, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Create, path); errno != 0 {
 		return nil, errno
 	}
 	n.disk.writing.Lock()
@@ -146,7 +146,7 @@ func (n *node) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.En
 // Link implements fs.NodeLinker.
 func (n *node) Link(ctx context.Context, target fs.InodeEmbedder, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	path := n.real(name)
-	if _, errno := n.disk.suffer(Create, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Create, path); errno != 0 {
 		return nil, errno
 	}
 	n.disk.writing.Lock()
@@ -161,7 +161,7 @@ func (n *node) Link(ctx context.Context, target fs.InodeEmbedder, name string, o
 // Rmdir implements fs.NodeRmdirer.
 func (n *node) Rmdir(ctx context.Context, name string) syscall.Errno {
 	path := n.real(name)
-	if _, errno := n.disk.suffer(Remove, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Remove, path); errno != 0 {
 		return errno
 	}
 	n.disk.writing.Lock()
@@ -176,7 +176,7 @@ func (n *node) Rmdir(ctx context.Context, name string) syscall.Errno {
 // Unlink implements fs.NodeUnlinker.
 func (n *node) Unlink(_ context.Context, name string) syscall.Errno {
 	path := n.real(name)
-	if _, errno := n.disk.suffer(Remove, path); errno != 0 {
+	if _, errno := n.disk.applyFault(Remove, path); errno != 0 {
 		return errno
 	}
 	n.disk.writing.Lock()
@@ -198,7 +198,7 @@ func (n *node) Rename(ctx context.Context, name string, parent fs.InodeEmbedder,
 		return syscall.EXDEV
 	}
 	before, after := n.real(name), to.real(newName)
-	if _, errno := n.disk.suffer(Rename, after); errno != 0 {
+	if _, errno := n.disk.applyFault(Rename, after); errno != 0 {
 		return errno
 	}
 	n.disk.writing.Lock()

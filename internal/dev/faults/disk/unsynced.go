@@ -20,19 +20,19 @@ const pageBytes = 4096
 
 // unsynced tracks what a power loss could destroy.
 type unsynced struct {
-	// names holds the changes to names, in order, each with a way to undo it.
+	// names holds the unsynced changes to directory entries, in order.
 	names []change
-	// files are the contents, by inode.
+	// files holds, by inode, the last synced content of each file that has unsynced writes.
 	files map[uint64]*contents
-	// removed is the directory that keeps deleted files while their deletion may still be lost.
+	// removed is the directory that keeps deleted files for as long as a power loss could undo their deletion.
 	removed string
 	serial  int
 }
 
-// change is one change of names.
+// change is one change to a directory entry: a creation, a rename or a removal.
 type change struct {
 	undo func() error
-	// safe discards what was kept for undo.
+	// safe is called when the change becomes durable. It discards what was kept for undo.
 	safe func() error
 }
 
@@ -42,11 +42,11 @@ type contents struct {
 	pages map[int64][]byte
 }
 
-// rename records a completed change to names.
+// rename records a completed change to a directory entry.
 func (u *unsynced) rename(c change) { u.names = append(u.names, c) }
 
-// keep moves a file aside before it loses its name, and returns a change that can bring it back. It
-// does nothing if the file does not exist.
+// keep makes a hard link to a file that is about to be removed or replaced, and returns a change that can bring the
+// file back. It does nothing if the file does not exist.
 func (u *unsynced) keep(path string) (change, error) {
 	u.serial++
 	aside := filepath.Join(u.removed, fmt.Sprint(u.serial))
@@ -61,8 +61,8 @@ func (u *unsynced) keep(path string) (change, error) {
 	}, nil
 }
 
-// overwrite saves the part of a file that is about to change: length bytes from offset, given the
-// size that the file will have.
+// overwrite saves the old content of the length bytes at offset, which are about to change. It saves each page only
+// once between two syncs.
 func (u *unsynced) overwrite(file *os.File, offset, length int64) error {
 	info, err := file.Stat()
 	if err != nil {
@@ -87,7 +87,8 @@ func (u *unsynced) overwrite(file *os.File, offset, length int64) error {
 	return nil
 }
 
-// sync marks a file as safe, and all names with it. Without a file, it marks only the names.
+// sync marks a file's content, and all changes to directory entries, as durable. With inode 0, it marks only the
+// directory entries.
 func (u *unsynced) sync(inode uint64) error {
 	delete(u.files, inode)
 	var err error
@@ -100,7 +101,7 @@ func (u *unsynced) sync(inode uint64) error {
 	return err
 }
 
-// lose puts the directory in a state that a power loss could leave: some of the newest names and
+// lose puts the directory in a state that a power loss could leave: some of the newest changes to directory entries and
 // some of the unsynced pages are gone.
 func (u *unsynced) lose(root string, random *rand.Rand) (lost int, err error) {
 	if len(u.names) > 0 {
@@ -155,7 +156,7 @@ func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int
 		}
 		size = c.size
 	}
-	// The fraction that reaches the disk varies by power loss and by file.
+	// share is the fraction of unsynced pages that reach the disk. It is drawn anew for each file and each power loss.
 	share := random.Float64()
 	for page, old := range c.pages {
 		if random.Float64() < share && page*pageBytes < size {

@@ -15,12 +15,12 @@ import (
 // maxHosts limits the number of hosts in a fabric, including this process's own.
 const maxHosts = 32
 
-// network is 10.77.0.0/24. It is not visible from outside.
+// network is the subnet of the hosts, 10.77.0.0/24. It is not visible outside the fabric's namespaces.
 var network = [4]byte{10, 77, 0, 0}
 
 // Fabric is a network of hosts and the switch between them.
 type Fabric struct {
-	// hosts is filled from the front. The last byte of a host's address is its index plus one.
+	// hosts holds the hosts in order of creation. The last byte of a host's address is its index plus one.
 	hosts   [maxHosts]atomic.Pointer[Host]
 	count   int
 	closed  chan struct{}
@@ -32,7 +32,8 @@ type Fabric struct {
 // because it changes this thread's network and mounts.
 func New() (*Fabric, error) {
 	f := &Fabric{closed: make(chan struct{})}
-	// Hosts see later mounts, but no mount escapes the isolation.
+	// Set up mount propagation so that the hosts see later mounts, but no mount leaks out of this process's mount
+	// namespace.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return nil, fmt.Errorf("keep mounts from getting out: %w", err)
 	}
@@ -102,8 +103,8 @@ func (f *Fabric) receiver(packet []byte) *Host {
 	return f.hosts[place].Load()
 }
 
-// Set configures the link from one host to another, in this direction only.
-func (f *Fabric) Set(from, to *Host, l Link) {
+// SetLink configures the link from one host to another, in this direction only.
+func (f *Fabric) SetLink(from, to *Host, l Link) {
 	if l == (Link{}) {
 		from.out[to.index].rule.Store(nil)
 		return
@@ -139,5 +140,5 @@ func (f *Fabric) Close() error {
 	return err
 }
 
-// Here returns the host that this process is on.
-func (f *Fabric) Here() *Host { return f.hosts[0].Load() }
+// LocalHost returns the host that this process is on.
+func (f *Fabric) LocalHost() *Host { return f.hosts[0].Load() }

@@ -59,7 +59,7 @@ func TestFabric(t *testing.T) {
 	if err := askFrom(a); err != nil {
 		t.Errorf("a to b: %v", err)
 	}
-	f.Set(b, a, fabric.Link{Cut: true})
+	f.SetLink(b, a, fabric.Link{Cut: true})
 	if err := a.Do(func() error { return ask(address, time.Second) }); !isTimeout(err) {
 		t.Errorf("a to b while answers are lost: got %v, want a timeout", err)
 	}
@@ -69,7 +69,7 @@ func TestFabric(t *testing.T) {
 	if f.Dropped() == 0 {
 		t.Error("no packet was dropped")
 	}
-	f.Set(b, a, fabric.Link{Delay: 50 * time.Millisecond})
+	f.SetLink(b, a, fabric.Link{Delay: 50 * time.Millisecond})
 	begun := time.Now()
 	if err := askFrom(a); err != nil {
 		t.Errorf("a to b with a delay: %v", err)
@@ -88,7 +88,7 @@ func TestFabric(t *testing.T) {
 		t.Fatal(err)
 	}
 	const path = "/proc/sys/kernel/random/boot_id"
-	if err := a.Replace(path, own); err != nil {
+	if err := a.BindMount(path, own); err != nil {
 		t.Fatal(err)
 	}
 	for host, want := range map[*fabric.Host]bool{a: true, b: false} {

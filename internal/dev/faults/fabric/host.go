@@ -18,7 +18,7 @@ import (
 
 const (
 	device = "wire"
-	// packetBytes is large, as it is on loopback, because the cost depends on the number of
+	// packetBytes is the MTU. It is large, as it is on loopback, because the switch's cost depends on the number of
 	// packets.
 	packetBytes = 16 << 10
 )
@@ -31,7 +31,7 @@ type Host struct {
 
 	index int
 	wire  *os.File
-	// work carries functions to the thread that is inside the host.
+	// work carries functions to the OS thread that runs in the host's namespaces.
 	work chan func()
 	out  [maxHosts]link
 }
@@ -66,8 +66,8 @@ func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn
 	return conn, err
 }
 
-// Replace replaces one file with another, for this host only.
-func (h *Host) Replace(path, by string) error {
+// BindMount mounts the file by over path, for this host only.
+func (h *Host) BindMount(path, by string) error {
 	return h.Do(func() error {
 		if err := unix.Mount(by, path, "", unix.MS_BIND, ""); err != nil {
 			return fmt.Errorf("put %s in the place of %s: %w", by, path, err)
@@ -76,8 +76,8 @@ func (h *Host) Replace(path, by string) error {
 	})
 }
 
-// live runs the host's thread. The thread is never unlocked, so it exits with the goroutine. The
-// namespaces disappear with their last process.
+// live creates the host's namespaces on a locked OS thread, and then runs the functions from h.work there. The thread
+// is never unlocked, so it exits with the goroutine. The namespaces disappear with their last process.
 func (h *Host) live(ready chan<- error) {
 	runtime.LockOSThread()
 	err := unix.Unshare(unix.CLONE_NEWNET | unix.CLONE_NEWNS)
@@ -149,5 +149,5 @@ func up(name string, addr netip.Addr) error {
 	return set(unix.SIOCSIFFLAGS, func(r *unix.Ifreq) error { r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING); return nil })
 }
 
-// receive delivers a packet to the host. A full interface drops it, like a real one.
+// receive delivers a packet to the host. If the interface's queue is full, the packet is dropped, as on a real network.
 func (h *Host) receive(packet []byte) { _, _ = h.wire.Write(packet) }

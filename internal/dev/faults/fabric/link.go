@@ -17,8 +17,8 @@ type Link struct {
 	// Delay is how long each packet takes, and Jitter is the maximum extra delay. Packets keep
 	// their order.
 	Delay, Jitter time.Duration
-	// Repeat is the fraction of packets that arrive twice.
-	Repeat float64
+	// Duplicate is the fraction of packets that arrive twice.
+	Duplicate float64
 }
 
 // maxDelayed limits the packets in flight on a link. Further ones are dropped, as by a full queue.
@@ -49,7 +49,7 @@ func (f *Fabric) carry(l *link, to *Host, packet []byte) {
 		return
 	}
 	copies := 1
-	if rule.Repeat > 0 && rand.Float64() < rule.Repeat {
+	if rule.Duplicate > 0 && rand.Float64() < rule.Duplicate {
 		copies = 2
 	}
 	for range copies {
@@ -69,7 +69,8 @@ func (f *Fabric) carry(l *link, to *Host, packet []byte) {
 	}
 }
 
-// queue returns the queue of a link. Only the pump of the sending host calls it.
+// queue returns a link's queue of delayed packets, and creates it on first use. Only the goroutine that reads the
+// sending host's packets calls it.
 func (f *Fabric) queue(l *link, to *Host) chan<- delayed {
 	if queue := l.late.Load(); queue != nil {
 		return *queue

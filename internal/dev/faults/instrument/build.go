@@ -20,8 +20,8 @@ const program = "github.com/oprc/oprc-pm/cmd/oprc-pm"
 type Options struct {
 	// Clock makes the wall clock follow a file (see the package clock).
 	Clock bool
-	// Plant is the name of a planted fault, or "" for none.
-	Plant string
+	// PlantedBug is the name of a bug to introduce on purpose (see PlantedBugs), or "" for none.
+	PlantedBug string
 }
 
 // goPackage is the go command's description of a package.
@@ -46,13 +46,13 @@ func Build(ctx context.Context, into string, options Options) (failpoints []stri
 		return nil, err
 	}
 	o := &overlay{dir: dir, Replace: map[string]string{}}
-	if options.Plant != "" {
-		if err := o.plant(options.Plant, packages); err != nil {
+	if options.PlantedBug != "" {
+		if err := o.plant(options.PlantedBug, packages); err != nil {
 			return nil, err
 		}
 	}
 	if options.Clock {
-		if err := o.turnClock(packages); err != nil {
+		if err := o.replaceClock(packages); err != nil {
 			return nil, err
 		}
 	}
@@ -133,7 +133,7 @@ func (o *overlay) write(path string, content []byte) error {
 	return os.WriteFile(changed, content, 0o600)
 }
 
-// change replaces a text that must occur exactly once.
+// change replaces old with next in the overlay's copy of a file. old must occur exactly once.
 func (o *overlay) change(path, old, next string) error {
 	from, known := o.Replace[path]
 	if !known {

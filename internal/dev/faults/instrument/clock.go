@@ -18,8 +18,8 @@ import "github.com/oprc/oprc-pm/internal/dev/faults/clock"
 var wallNow, wallSince, wallUntil = clock.Now, clock.Since, clock.Until
 `
 
-// turnClock makes the program's own packages read the time from package clock.
-func (o *overlay) turnClock(packages []goPackage) error {
+// replaceClock makes the program's own packages read the time from package clock.
+func (o *overlay) replaceClock(packages []goPackage) error {
 	for _, p := range packages {
 		if p.Module == nil || !p.Module.Main {
 			continue
@@ -36,7 +36,7 @@ func (o *overlay) turnClock(packages []goPackage) error {
 			}
 			found = true
 			changed := readsClock.ReplaceAll(content, []byte("wall$1"))
-			// The import may have no other use.
+			// The file may now have no other use of its import of time, so add one.
 			changed = append(bytes.TrimRight(changed, "\n"), "\n\nvar _ time.Duration\n"...)
 			if err := o.write(path, changed); err != nil {
 				return err

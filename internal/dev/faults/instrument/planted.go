@@ -7,24 +7,24 @@ import (
 	"path/filepath"
 )
 
-// Planted is a bug that is introduced on purpose, to check that a campaign finds it.
-type Planted struct {
-	// Name selects it, and What describes it.
-	Name, What string
-	// Package and File are where it is planted: Old becomes New there.
+// PlantedBug is a bug that is introduced on purpose, to check that the fault tests find it.
+type PlantedBug struct {
+	// Name selects the bug on the command line, and Description says what goes wrong.
+	Name, Description string
+	// The bug is introduced by replacing the source text Old with New in File of Package.
 	Package, File, Old, New string
 }
 
-// PlantedFaults returns all planted faults.
-func PlantedFaults() []Planted { return planted }
+// PlantedBugs returns all bugs that can be introduced on purpose.
+func PlantedBugs() []PlantedBug { return planted }
 
 const (
 	raftLibrary = "github.com/hashicorp/raft"
 	walSegments = "github.com/hashicorp/raft-wal/segment"
-	stateRoom   = "github.com/oprc/oprc-pm/fsm"
+	fsmPackage  = "github.com/oprc/oprc-pm/fsm"
 )
 
-var planted = []Planted{
+var planted = []PlantedBug{
 	{
 		"sync-left-out", "the log is not synced",
 		walSegments, "writer.go", "if err := w.wf.Sync(); err != nil {", "if err := error(nil); err != nil {",
@@ -43,19 +43,19 @@ var planted = []Planted{
 	},
 	{
 		"request-forgotten", "a write that is sent again is made again",
-		stateRoom, "requests.go", "index, known := t.index[id]\n", "index, known := t.index[id]\n\tknown = false\n",
+		fsmPackage, "requests.go", "index, known := t.index[id]\n", "index, known := t.index[id]\n\tknown = false\n",
 	},
 	{
 		"entry-left-out", "a server does not apply the first of many entries",
-		stateRoom, "apply.go", "if entry.Index <= m.Index {", "if entry.Index <= m.Index || i == 0 && len(entries) > 2 {",
+		fsmPackage, "apply.go", "if entry.Index <= m.Index {", "if entry.Index <= m.Index || i == 0 && len(entries) > 2 {",
 	},
 	{
 		"pages-trusted", "the state file is used after a loss of power",
-		stateRoom, "boot.go", "return m.previous == cleanMark ||", "return m.previous != \"\" ||",
+		fsmPackage, "boot.go", "return m.previous == cleanMark ||", "return m.previous != \"\" ||",
 	},
 	{
 		"event-left-out", "watchers are not told of one change in fifty",
-		stateRoom, "apply.go", "f.history.Append(c.index, c.events)", "if c.index%50 != 0 {\n\t\t\tf.history.Append(c.index, c.events)\n\t\t}",
+		fsmPackage, "apply.go", "f.history.Append(c.index, c.events)", "if c.index%50 != 0 {\n\t\t\tf.history.Append(c.index, c.events)\n\t\t}",
 	},
 	{
 		"unit-forgotten", "a unit counts as deleted when its cluster did not answer",
@@ -68,7 +68,7 @@ var planted = []Planted{
 	},
 }
 
-// plant applies a planted fault.
+// plant introduces the named bug into the build.
 func (o *overlay) plant(name string, packages []goPackage) error {
 	for _, fault := range planted {
 		if fault.Name != name {
@@ -90,7 +90,7 @@ func (o *overlay) plant(name string, packages []goPackage) error {
 
 // plantInLibrary builds the program with a modified copy of a library, because the go command does
 // not apply overlays to its module cache.
-func (o *overlay) plantInLibrary(fault Planted, p goPackage) error {
+func (o *overlay) plantInLibrary(fault PlantedBug, p goPackage) error {
 	copied := filepath.Join(o.dir, "library")
 	if err := os.CopyFS(copied, os.DirFS(p.Module.Dir)); err != nil {
 		return err

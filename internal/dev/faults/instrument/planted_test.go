@@ -12,7 +12,7 @@ func TestPlantedFaultsHaveTheirPlace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range PlantedFaults() {
+	for _, fault := range PlantedBugs() {
 		o := &overlay{dir: t.TempDir(), Replace: map[string]string{}}
 		if err := o.plant(fault.Name, packages); err != nil {
 			t.Errorf("%s: %v", fault.Name, err)

@@ -17,8 +17,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// UnitToRestore returns the unit whose objects a restore would replace, given the records of one cluster. A change
-// that the cluster has refused is no obstacle, because a lost claim causes just that.
+// UnitToRestore returns the unit whose objects a restore would replace, given a deployment's unit records in one
+// cluster. A change that the cluster has refused does not prevent a restore, because a lost claim, which needs a
+// restore, causes such a refusal.
 func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
 	if len(there) == 0 {
 		return unit, model.Errorf(model.CodeConflict, "the deployment has no unit there")
@@ -41,8 +42,9 @@ func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
 	return there[0], nil
 }
 
-// NewMend returns the record of a mend that is yet to be requested. r must show all projects.
-func NewMend(r storage.Reader, d *model.Deployment, cluster string) (storage.ObjectRestore, error) {
+// NewRecovery returns the record of a recovery, which brings back the entries that a site has lost. RequestCommand
+// stores the record. r must not be restricted to a project.
+func NewRecovery(r storage.Reader, d *model.Deployment, cluster string) (storage.ObjectRestore, error) {
 	record := storage.ObjectRestore{
 		ObjectRestore: model.ObjectRestore{Deployment: d.Key, Cluster: cluster, Mends: true, Step: model.RestoreMending, RequestedAt: time.Now().UTC()},
 		Created:       *d.CreatedAt, Project: cmp.Or(d.Project, model.DefaultProject),
@@ -61,20 +63,22 @@ func NewMend(r storage.Reader, d *model.Deployment, cluster string) (storage.Obj
 	return record, err
 }
 
-// New is NewMend for the restore of one backup.
+// New returns the record of a restore of backup b into the given unit. RequestCommand stores the record. r must not be
+// restricted to a project.
 func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) (storage.ObjectRestore, error) {
-	record, err := NewMend(r, d, unit.Cluster)
+	record, err := NewRecovery(r, d, unit.Cluster)
 	if err != nil {
 		return record, err
 	}
 	record.Mends, record.Step = false, model.RestoreFilling
-	err = Aim(&record, unit, b, claims)
+	err = SetBackupAndTarget(&record, unit, b, claims)
 	return record, err
 }
 
-// Aim gives a record the backup to restore, and the unit and the claims for that.
-func Aim(record *storage.ObjectRestore, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) error {
-	record.Backup, record.Folder, record.RestoreClaims = Described(b), b.Folder(), claims
+// SetBackupAndTarget sets in a record the backup to restore, and the unit and the claims to restore it into. It fails
+// if the unit's data grid runs without its volume.
+func SetBackupAndTarget(record *storage.ObjectRestore, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) error {
+	record.Backup, record.Folder, record.RestoreClaims = RedactBackup(b), b.Folder(), claims
 	record.Unit, record.Content, record.Volume = unit.CRMID, unit.Content(), *unit.Volume
 	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
 		return model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(record.Deployment))
@@ -82,8 +86,9 @@ func Aim(record *storage.ObjectRestore, unit model.UnitStatus, b backup.Backup, 
 	return nil
 }
 
-// Described returns a backup as viewers may see it.
-func Described(b backup.Backup) model.ObjectBackup {
+// RedactBackup returns the description of a backup without its files and its examples of lost entries, so that users
+// with the viewer role may see it.
+func RedactBackup(b backup.Backup) model.ObjectBackup {
 	b.Files = nil
 	if b.Loss != nil {
 		b.Loss = new(*b.Loss)
@@ -92,14 +97,15 @@ func Described(b backup.Backup) model.ObjectBackup {
 	return b.ObjectBackup
 }
 
-// Request gives a new record its id, and returns the command that stores it in place of the last one.
-func Request(last storage.ObjectRestore, next *storage.ObjectRestore, requestID string) (storage.PutObjectRestore, error) {
+// RequestCommand gives the new record, next, an id. It returns the command that stores next in place of the previous
+// record, last.
+func RequestCommand(last storage.ObjectRestore, next *storage.ObjectRestore, requestID string) (storage.PutObjectRestore, error) {
 	next.ID = strings.ToLower(rand.Text()[:12])
 	text := fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object"))
 	if next.Mends {
 		text = "the open losses are to be mended"
 	}
-	event := EventOf(next, model.EventNormal, model.ReasonRestoreRequested, text)
+	event := NewEvent(next, model.EventNormal, model.ReasonRestoreRequested, text)
 	event.RequestID = requestID
 	return last.Replace(*next, event)
 }
@@ -112,10 +118,10 @@ func Cancel(record *storage.ObjectRestore) (storage.PutObjectRestore, error) {
 		return storage.PutObjectRestore{}, model.Errorf(model.CodeConflict,
 			"it is too late to cancel the restore in cluster %s; when it is done, restore the backup of the replaced objects", record.Cluster)
 	case record.Step == model.RestoreMending: // it has left nothing in the cluster
-		Enter(record, model.RestoreCanceled, userAsked)
+		SetStep(record, model.RestoreCanceled, userAsked)
 		return record.Replace(*record, CanceledEvent(record, userAsked))
 	}
-	Enter(record, model.RestoreCanceling, userAsked)
+	SetStep(record, model.RestoreCanceling, userAsked)
 	return record.Replace(*record)
 }
 
@@ -125,18 +131,18 @@ func CanceledEvent(record *storage.ObjectRestore, why string) model.Event {
 	if record.Mends {
 		what = "the mend"
 	}
-	return EventOf(record, model.EventWarning, model.ReasonRestoreCanceled, what+" was canceled: "+why)
+	return NewEvent(record, model.EventWarning, model.ReasonRestoreCanceled, what+" was canceled: "+why)
 }
 
-// Enter moves a record to a step.
-func Enter(record *storage.ObjectRestore, step model.RestoreStep, message string) {
+// SetStep advances a record to a step, and resets its progress.
+func SetStep(record *storage.ObjectRestore, step model.RestoreStep, message string) {
 	record.Step, record.Message, record.Objects, record.Stuck = step, message, 0, false
 	if step.HasEnded() {
 		record.EndedAt = time.Now().UTC()
 	}
 }
 
-// EventOf returns an event about a restore.
-func EventOf(record *storage.ObjectRestore, kind model.EventType, reason, message string) model.Event {
+// NewEvent returns an event about a restore.
+func NewEvent(record *storage.ObjectRestore, kind model.EventType, reason, message string) model.Event {
 	return model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: record.Deployment, Cluster: record.Cluster, Reason: reason, Message: message}
 }

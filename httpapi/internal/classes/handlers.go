@@ -1,0 +1,44 @@
+// Package classes serves the routes that reach a running class or its code: method calls, objects and their backups,
+// publications, modules, scripts, and the proxy to the platform's gateway.
+package classes
+
+import (
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+)
+
+// Handlers holds the clients that this package's routes use, and the slots that limit their concurrent requests.
+type Handlers struct {
+	// gateway is nil if no gateway is configured.
+	gateway *gateway
+	// scripts is nil if no compiler is configured.
+	scripts *scripting
+
+	callSlots, readSlots, transferSlots, backupSlots gridSlots
+	grids                                            *grids.Service
+	// publishing is a semaphore with one slot, which is held while a publication is changed.
+	publishing chan struct{}
+}
+
+// NewHandlers returns Handlers with all slots free. It opens no connection.
+func NewHandlers(cfg web.Config, service *grids.Service) *Handlers {
+	room := &Handlers{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service, publishing: make(chan struct{}, 1)}
+	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
+	room.backupSlots.gridLimits = readLimits
+	return room
+}
+
+// HasGateway reports whether a gateway is configured.
+func (room *Handlers) HasGateway() bool { return room.gateway != nil }
+
+// SlotsInUse returns how many concurrency slots the listings, exports and imports of objects hold, including the slots
+// for large objects.
+func (room *Handlers) SlotsInUse() int {
+	return room.readSlots.taken() + room.transferSlots.taken() + room.grids.LargeObjects.InUse()
+}
+
+// Close closes the idle connections to the gateway and the compiler.
+func (room *Handlers) Close() {
+	room.gateway.close()
+	room.scripts.close()
+}
