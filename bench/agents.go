@@ -157,7 +157,7 @@ func (b *orchestration) startAgentsAt(ctx context.Context, addrs []string) error
 	life, stop := context.WithCancel(ctx)
 	var agents errgroup.Group
 	b.atEnd(func() error { stop(); return agents.Wait() })
-	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
+	err := b.forEach(ctx, b.options.Clusters, func(c *connection, i int) error {
 		name, _ := b.farm.cluster(i)
 		ticket, err := joinCluster(ctx, c, name)
 		if err != nil {

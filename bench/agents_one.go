@@ -54,13 +54,13 @@ func (o agentsOptions) measureOne(ctx context.Context, x *experiment) (err error
 func (b *orchestration) connectDistant(ctx context.Context, c *connection) (*child, error) {
 	direct, _ := b.farm.cluster(0)
 	site, _ := b.farm.cluster(1)
-	kubernetes, errKubernetes := b.startDistance(ctx, b.farm.child.ready.HTTPAddr)
-	uplink, errUplink := b.startDistance(ctx, b.local.Addrs()[0])
+	kubernetes, errKubernetes := b.startDistance(ctx, b.farm.addr())
+	uplink, errUplink := b.startDistance(ctx, b.addr())
 	config, err := os.ReadFile(b.kubeconfig(direct))
 	if err = errors.Join(err, errKubernetes, errUplink); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(b.kubeconfig(direct), bytes.ReplaceAll(config, []byte(b.farm.child.ready.HTTPAddr), []byte(kubernetes)), 0o600); err != nil {
+	if err := os.WriteFile(b.kubeconfig(direct), bytes.ReplaceAll(config, []byte(b.farm.addr()), []byte(kubernetes)), 0o600); err != nil {
 		return nil, err
 	}
 	if _, err := c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(0)); err != nil {

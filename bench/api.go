@@ -73,6 +73,13 @@ func get(ctx context.Context, addr string, timeout time.Duration, path string, i
 	return c.getJSON(ctx, path, into)
 }
 
+// send is call over a connection of its own.
+func send(ctx context.Context, addr string, timeout time.Duration, method, uri string, body []byte) ([]byte, error) {
+	c := newConnection(addr, timeout)
+	defer c.close()
+	return c.call(ctx, method, uri, body)
+}
+
 // captureAnswer saves a response with the headers that a handler set. It omits the headers that
 // every fasthttp server adds itself.
 func captureAnswer(uri string, resp *fasthttp.Response) answer {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 )
 
 // BinaryOptions is the experiment that measures the executable. It has no options.
@@ -55,10 +56,8 @@ func staticallyLinked(path string) (static bool, why string, err error) {
 	if len(libraries) > 0 {
 		return false, fmt.Sprintf("needs %v", libraries), nil
 	}
-	for _, program := range file.Progs {
-		if program.Type == elf.PT_INTERP {
-			return false, "needs a dynamic loader", nil
-		}
+	if slices.ContainsFunc(file.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+		return false, "needs a dynamic loader", nil
 	}
 	return true, "", nil
 }

@@ -199,6 +199,11 @@ func (b *bulk) checkStored(i int, answer []byte) error {
 // first count packages, it reads all that were rewritten and every step-th of the others. There
 // must be no concurrent writes.
 func (b *bulk) verify(ctx context.Context, h *Host, addrs []string, count, step int) error {
+	return b.readBack(ctx, h, addrs, count, step, b.check)
+}
+
+// readBack is verify with another check of each response.
+func (b *bulk) readBack(ctx context.Context, h *Host, addrs []string, count, step int, check func(i int, answer []byte, acked uint32) error) error {
 	for _, addr := range addrs {
 		err := forEach(ctx, []string{addr}, h.opTimeout(), count, func(c *connection, i int) error {
 			acked := b.docs[i].acked.Load()
@@ -209,7 +214,7 @@ func (b *bulk) verify(ctx context.Context, h *Host, addrs []string, count, step 
 			if err != nil {
 				return err
 			}
-			return b.check(i, body, acked)
+			return check(i, body, acked)
 		})
 		if err != nil {
 			return fmt.Errorf("read back from %s: %w", addr, err)

@@ -87,11 +87,10 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 		}
 		var without, with selling
 		var delays []float64
-		err = inOrder(ctx, b.applyShops(1, `{}`),
-			func(ctx context.Context) error { return b.awaitShops(ctx, 1, sites) },
+		err = inOrder(ctx, b.runShops,
 			// A rollout keeps the leader busy for another minute, which would hide the cost of the collection.
 			func(ctx context.Context) error {
-				return b.host.settle(ctx, b.local.Addrs()[0], o.rest, b.options.Limit)
+				return b.host.settle(ctx, b.addr(), o.rest, b.options.Limit)
 			},
 			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before"); return err },
 			func(ctx context.Context) error { return o.beginCollection(ctx, b) },
@@ -114,21 +113,15 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 
 // beginCollection waits until each site has the backup with which its changes begin.
 func (o changesOptions) beginCollection(ctx context.Context, b *orchestration) error {
-	const fields = `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h","changes":true}`
-	if err := b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, 1, fields)); err != nil {
+	if err := b.applyBackups(ctx, 1, `,"changes":true`); err != nil {
 		return err
 	}
-	return b.until(ctx, "all sites are collected", o.minute/20, func(c *connection) (bool, string, error) {
-		var all []model.ObjectBackup
-		err := c.getJSON(ctx, firstShopPath+"/backups", &all)
-		done := len(slices.DeleteFunc(all, func(b model.ObjectBackup) bool { return b.ChangesUntil.IsZero() }))
-		return done == b.options.Clusters, countText(done, "site"), err
-	})
+	return b.awaitBackups(ctx, "all sites are collected", o.minute/20, func(backup model.ObjectBackup) bool { return !backup.ChangesUntil.IsZero() })
 }
 
 // sell spreads the sales of all sites evenly over each minute. Each sale makes the object PREFIX-NUMBER.
 func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix string) (s selling, _ error) {
-	node, sites := b.local.Addrs()[0], b.options.Clusters
+	node, sites := b.addr(), b.options.Clusters
 	if err := b.host.settle(ctx, node, b.options.Settle, b.options.Limit); err != nil {
 		return s, err
 	}
@@ -148,7 +141,7 @@ func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix strin
 		return err
 	}
 	cpu, err := b.cpuDuring(func() (err error) {
-		s.peak, err = peakMemory(ctx, b.local.Processes(), func() error { return forEach(ctx, b.local.Addrs(), b.host.opTimeout(), len(s.soldAt), one) })
+		s.peak, err = peakMemory(ctx, b.local.Processes(), func() error { return b.forEach(ctx, len(s.soldAt), one) })
 		return err
 	})
 	after, unknown := b.host.appliedIndex(ctx, node)

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,10 +39,10 @@ type ready struct {
 // writeReadyFile writes r atomically, so that a reader never sees a partial file.
 func writeReadyFile(path string, r ready) error {
 	data, err := json.Marshal(r)
-	if err != nil {
-		return fmt.Errorf("write ready file: %w", err)
+	if err == nil {
+		err = namedfile.Write(path, 0o600, namedfile.Bytes(append(data, '\n')))
 	}
-	if err := namedfile.Write(path, 0o600, namedfile.Bytes(append(data, '\n'))); err != nil {
+	if err != nil {
 		return fmt.Errorf("write ready file: %w", err)
 	}
 	return nil
@@ -156,10 +157,7 @@ func (c *child) poll(ctx context.Context, what string, condition func() (bool, e
 
 // exitError returns err or, if err is nil, an error for an unexpected clean exit.
 func exitError(err error) error {
-	if err == nil {
-		return errors.New("exit status 0")
-	}
-	return err
+	return cmp.Or(err, errors.New("exit status 0"))
 }
 
 // stop sends SIGTERM to the child and kills it if it does not exit. It fails if the child did not
@@ -168,11 +166,9 @@ func (c *child) stop() error {
 	c.stopOnce.Do(func() {
 		// An error means that the process has already exited.
 		_ = c.cmd.Process.Signal(syscall.SIGTERM)
-		timer := time.NewTimer(stopTimeout)
-		defer timer.Stop()
 		select {
 		case <-c.done:
-		case <-timer.C:
+		case <-time.After(stopTimeout):
 			_ = c.cmd.Process.Kill()
 			<-c.done
 			c.stopErr = fmt.Errorf("stop %s: did not end within %s and was killed%s", c.cfg.name, stopTimeout, c.logTail())
@@ -206,8 +202,6 @@ func (c *child) logTail() string {
 	if data = bytes.TrimSpace(data); err != nil || len(data) == 0 {
 		return ""
 	}
-	if len(data) > most {
-		data = data[len(data)-most:]
-	}
+	data = data[max(0, len(data)-most):]
 	return fmt.Sprintf("; the end of %s:\n%s", filepath.Base(c.cfg.logFile), data)
 }

@@ -125,21 +125,21 @@ func TestChildFails(t *testing.T) {
 	program := testProgram(t)
 	t.Run("err_ends", func(t *testing.T) {
 		t.Parallel()
-		_, err := StartLocal(t.Context(), LocalConfig{Executable: program, Nodes: 2, Dir: t.TempDir()})
+		_, err := (&Host{Executable: program}).startLocal(t.Context(), 2, t.TempDir())
 		if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "nothing to serve here") {
 			t.Errorf("got error %v, want the exit status and what was printed", err)
 		}
 	})
 	t.Run("err_absent", func(t *testing.T) {
 		t.Parallel()
-		_, err := StartLocal(t.Context(), LocalConfig{Executable: filepath.Join(t.TempDir(), "absent"), Nodes: 1, Dir: t.TempDir()})
+		_, err := (&Host{Executable: filepath.Join(t.TempDir(), "absent")}).startLocal(t.Context(), 1, t.TempDir())
 		if !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("got error %v, want %v", err, os.ErrNotExist)
 		}
 	})
 	t.Run("err_no_nodes", func(t *testing.T) {
 		t.Parallel()
-		if _, err := StartLocal(t.Context(), LocalConfig{Executable: program, Dir: t.TempDir()}); err == nil {
+		if _, err := (&Host{Executable: program}).startLocal(t.Context(), 0, t.TempDir()); err == nil {
 			t.Error("got no error")
 		}
 	})

@@ -43,8 +43,8 @@ type ComparisonRow struct {
 // common.
 func Compare(a, b *Report) (*Comparison, error) {
 	c := &Comparison{SameMachine: a.Machine == b.Machine}
-	c.compareSubjects(a, b)
-	c.compareFigures(a, b)
+	compareRuns(c, a, b, func(r Run) []SubjectReport { return r.Subjects }, func(s SubjectReport) string { return s.Name }, c.addSubject)
+	compareRuns(c, a, b, func(r Run) []Figure { return r.Figures }, func(f Figure) string { return f.Name }, c.addFigure)
 	c.comparePromises(a, b)
 	if len(c.Rows)+len(c.Figures) == 0 {
 		return nil, errors.New("compare reports: they have no measurement in common")
@@ -76,31 +76,30 @@ func matched[T any](a, b []T, key func(T) string, both func(a, b T)) (onlyA, onl
 	return onlyA, onlyB
 }
 
-// subjectOfRun is a subject with the name of its run.
-type subjectOfRun struct {
-	run     string
-	subject SubjectReport
+// ofRun is a subject or a figure with the name of its run.
+type ofRun[T any] struct {
+	run  string
+	item T
 }
 
-func subjectsOf(r *Report) []subjectOfRun {
-	var subjects []subjectOfRun
-	for _, run := range r.Runs {
-		for _, s := range run.Subjects {
-			subjects = append(subjects, subjectOfRun{run.Name, s})
+// compareRuns calls both for the items of runs that are in both reports, and notes the others in c.
+func compareRuns[T any](c *Comparison, a, b *Report, items func(Run) []T, name func(T) string, both func(run string, a, b T)) {
+	all := func(r *Report) (found []ofRun[T]) {
+		for _, run := range r.Runs {
+			for _, item := range items(run) {
+				found = append(found, ofRun[T]{run.Name, item})
+			}
 		}
+		return found
 	}
-	return subjects
-}
-
-func (c *Comparison) compareSubjects(a, b *Report) {
-	onlyA, onlyB := matched(subjectsOf(a), subjectsOf(b),
-		func(s subjectOfRun) string { return s.run + ": " + s.subject.Name },
-		func(a, b subjectOfRun) { c.Rows = append(c.Rows, compareSubjects(a.run, a.subject, b.subject)) })
+	onlyA, onlyB := matched(all(a), all(b),
+		func(o ofRun[T]) string { return o.run + ": " + name(o.item) },
+		func(a, b ofRun[T]) { both(a.run, a.item, b.item) })
 	c.OnlyA, c.OnlyB = append(c.OnlyA, onlyA...), append(c.OnlyB, onlyB...)
 }
 
-func compareSubjects(run string, a, b SubjectReport) ComparisonRow {
-	return ComparisonRow{
+func (c *Comparison) addSubject(run string, a, b SubjectReport) {
+	c.Rows = append(c.Rows, ComparisonRow{
 		Run: run, Subject: a.Name,
 		OpsA: a.OpsPerSecond, OpsB: b.OpsPerSecond,
 		Ops:       over(b.OpsPerSecond.Median, a.OpsPerSecond.Median),
@@ -110,7 +109,7 @@ func compareSubjects(run string, a, b SubjectReport) ComparisonRow {
 		ServerCPU: over(b.ServerCPUMicros, a.ServerCPUMicros),
 		Allocs:    over(b.ServerAllocsPerOp, a.ServerAllocsPerOp),
 		Memory:    over(float64(b.AnonymousBytes), float64(a.AnonymousBytes)),
-	}
+	})
 }
 
 func over(b, a float64) float64 {

@@ -33,22 +33,6 @@ type PromiseComparison struct {
 	Wanted string `json:"wanted"`
 }
 
-// figureOfRun is a figure with the name of its run.
-type figureOfRun struct {
-	run    string
-	figure Figure
-}
-
-func figuresOf(r *Report) []figureOfRun {
-	var figures []figureOfRun
-	for _, run := range r.Runs {
-		for _, f := range run.Figures {
-			figures = append(figures, figureOfRun{run.Name, f})
-		}
-	}
-	return figures
-}
-
 // spread returns the spread of the turns or, without turns, the value as both minimum and maximum.
 func (f Figure) spread() Spread {
 	if f.Spread != nil {
@@ -57,18 +41,10 @@ func (f Figure) spread() Spread {
 	return Spread{Min: f.Value, Median: f.Value, Max: f.Value}
 }
 
-func (c *Comparison) compareFigures(a, b *Report) {
-	onlyA, onlyB := matched(figuresOf(a), figuresOf(b),
-		func(f figureOfRun) string { return f.run + ": " + f.figure.Name },
-		func(a, b figureOfRun) {
-			row := FigureComparison{
-				Run: a.run, Figure: a.figure.Name, Unit: a.figure.Unit, A: a.figure.spread(), B: b.figure.spread(),
-				Ratio: over(b.figure.Value, a.figure.Value),
-			}
-			row.Clear = a.figure.Spread != nil && b.figure.Spread != nil && row.A.apart(row.B)
-			c.Figures = append(c.Figures, row)
-		})
-	c.OnlyA, c.OnlyB = append(c.OnlyA, onlyA...), append(c.OnlyB, onlyB...)
+func (c *Comparison) addFigure(run string, a, b Figure) {
+	row := FigureComparison{Run: run, Figure: a.Name, Unit: a.Unit, A: a.spread(), B: b.spread(), Ratio: over(b.Value, a.Value)}
+	row.Clear = a.Spread != nil && b.Spread != nil && row.A.apart(row.B)
+	c.Figures = append(c.Figures, row)
 }
 
 func (c *Comparison) comparePromises(a, b *Report) {

@@ -180,6 +180,12 @@ func (t *template) learn(answer []byte) error {
 	return nil
 }
 
+// expectVerbatim is learn for etcd, which returns exactly what it was sent.
+func (t *template) expectVerbatim() {
+	start := t.nameAt(t.body)
+	t.stored, t.storedSeq = bytes.Clone(t.body[start:]), t.seq-start
+}
+
 // recognise returns the version of the document that a response holds. It ignores the fields that
 // the server adds before the name (resource version, times); from the name on, every byte must
 // match. learn must have been called.

@@ -81,7 +81,7 @@ const packagesPath = "/api/v1/packages"
 // Store writes a version of every document and settles the set, so that every server has all
 // documents and the expected responses are known.
 func (s *Documents) Store(ctx context.Context) error {
-	err := s.each(ctx, func(c *connection, d *document) error {
+	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
 		seq := d.proposed.Add(1)
 		body, err := c.call(ctx, fasthttp.MethodPut, d.path, d.appendVersion(nil, seq))
 		if err != nil {
@@ -102,7 +102,7 @@ func (s *Documents) Store(ctx context.Context) error {
 // Settle reads every document, waits until every server has applied the acknowledged writes, and
 // saves the responses. There must be no concurrent writes.
 func (s *Documents) Settle(ctx context.Context) error {
-	err := s.each(ctx, func(c *connection, d *document) error {
+	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
 		body, err := c.call(ctx, fasthttp.MethodGet, d.path, nil)
 		if err != nil {
 			return err
@@ -119,11 +119,6 @@ func (s *Documents) Settle(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read documents: %w", err)
 	}
-	return s.awaitAll(ctx)
-}
-
-// awaitAll reads once from every server.
-func (s *Documents) awaitAll(ctx context.Context) error {
 	return awaitApplied(ctx, s.addrs, s.docs[0].path, s.timeout)
 }
 
@@ -142,7 +137,7 @@ func awaitApplied(ctx context.Context, addrs []string, path string, timeout time
 // acknowledged.
 func (s *Documents) Verify(ctx context.Context) error {
 	for _, addr := range s.addrs {
-		err := s.eachAt(ctx, []string{addr}, func(c *connection, d *document) error {
+		err := s.each(ctx, []string{addr}, func(c *connection, d *document) error {
 			body, err := c.call(ctx, fasthttp.MethodGet, d.path, nil)
 			if err != nil {
 				return err
@@ -158,7 +153,7 @@ func (s *Documents) Verify(ctx context.Context) error {
 
 // Remove deletes the documents.
 func (s *Documents) Remove(ctx context.Context) error {
-	err := s.each(ctx, func(c *connection, d *document) error {
+	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
 		if d.proposed.Load() == 0 {
 			return nil
 		}
@@ -197,11 +192,7 @@ func (d *document) checkVersion(body []byte, acked uint64) error {
 }
 
 // each calls fn for every document, several at a time.
-func (s *Documents) each(ctx context.Context, fn func(c *connection, d *document) error) error {
-	return s.eachAt(ctx, s.addrs, fn)
-}
-
-func (s *Documents) eachAt(ctx context.Context, addrs []string, fn func(c *connection, d *document) error) error {
+func (s *Documents) each(ctx context.Context, addrs []string, fn func(c *connection, d *document) error) error {
 	return forEach(ctx, addrs, s.timeout, len(s.docs), func(c *connection, i int) error { return fn(c, s.docs[i]) })
 }
 

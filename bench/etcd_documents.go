@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -31,12 +30,10 @@ func NewEtcdDocuments(addrs []string, prefix string, count, size int, timeout ti
 		return nil, err
 	}
 	for _, d := range set.docs {
-		d.path = "/oprc/packages/" + d.name
-		// etcd returns exactly what it was sent.
-		start := d.nameAt(d.body)
-		d.stored, d.storedSeq = bytes.Clone(d.body[start:]), d.seq-start
+		d.path = etcdPackages + d.name
+		d.expectVerbatim()
 	}
-	return &EtcdDocuments{addrs: addrs, prefix: "/oprc/packages/" + prefix, timeout: timeout, docs: set.docs}, nil
+	return &EtcdDocuments{addrs: addrs, prefix: etcdPackages + prefix, timeout: timeout, docs: set.docs}, nil
 }
 
 // dialEtcd creates a client for one member. It does no I/O.
@@ -155,11 +152,8 @@ func forEachInEtcd(ctx context.Context, addrs []string, timeout time.Duration, c
 
 // EtcdRoute is Route for an etcd.
 func EtcdRoute(ctx context.Context, addrs []string, via string, timeout time.Duration) ([]string, error) {
-	if via == "" || via == Vias[0] {
-		return addrs, nil
-	}
-	if via != Vias[1] && via != Vias[2] {
-		return nil, viaError(via)
+	if via != viaLeader && via != viaFollower {
+		return routeToAll(addrs, via)
 	}
 	var chosen []string
 	for _, addr := range addrs {
@@ -167,7 +161,7 @@ func EtcdRoute(ctx context.Context, addrs []string, via string, timeout time.Dur
 		if err != nil {
 			return nil, fmt.Errorf("ask etcd at %s for its leader: %w", addr, err)
 		}
-		if leads == (via == Vias[1]) {
+		if leads == (via == viaLeader) {
 			chosen = append(chosen, addr)
 		}
 	}

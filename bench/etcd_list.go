@@ -35,24 +35,22 @@ type etcdList struct {
 	docs   []*document
 	random *rand.Rand
 	req    pb.RangeRequest
-	key    []byte
 }
 
 func (o *etcdList) do(ctx context.Context, kv pb.KVClient) error {
 	limit := int(o.req.Limit)
 	first := o.random.IntN(len(o.docs) - limit + 1)
-	o.key = append(o.key[:0], o.docs[first].path...)
-	o.req.Key = o.key
+	o.req.Key = append(o.req.Key[:0], o.docs[first].path...)
 	resp, err := kv.Range(ctx, &o.req)
 	if err != nil {
-		return fmt.Errorf("list from %s: %w", o.key, err)
+		return fmt.Errorf("list from %s: %w", o.req.Key, err)
 	}
 	if len(resp.Kvs) != limit {
-		return wrongf("list", "%d values from %s on, want %d", len(resp.Kvs), o.key, limit)
+		return wrongf("list", "%d values from %s on, want %d", len(resp.Kvs), o.req.Key, limit)
 	}
 	for i, item := range resp.Kvs {
 		if d := o.docs[first+i]; string(item.Key) != d.path || !bytes.Equal(item.Value, d.answer.Body) {
-			return wrongf("list", "value %d from %s on is not what is stored", i, o.key)
+			return wrongf("list", "value %d from %s on is not what is stored", i, o.req.Key)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,31 +9,26 @@ import (
 
 // etcdTarget is an etcd.
 type etcdTarget struct {
-	host      *Host
-	options   Options
-	addrs     []string
-	processes []Process
-	docs      *EtcdDocuments
-	// local is nil if the etcd was already running.
-	local *Local
+	servers
+	docs *EtcdDocuments
 }
 
 // openEtcd starts an etcd with as many members as there are nodes, or connects to the etcd given as
 // the target.
-func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (_ target, err error) {
-	t := &etcdTarget{host: h, options: o}
-	if o.Target == EtcdName && o.Local == 0 {
-		if t.addrs, err = ParseServers(o.Servers); err != nil {
+func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (target, error) {
+	t := &etcdTarget{servers: servers{host: h, options: o}}
+	if o.Target != EtcdName || o.Local != 0 {
+		local, err := h.startEtcd(ctx, max(o.Local, len(o.Servers)), dir)
+		if err != nil {
 			return nil, err
 		}
-		t.processes = remoteProcesses(t.addrs)
-	} else {
-		if t.local, err = h.startEtcd(ctx, max(o.Local, len(o.Servers)), dir); err != nil {
-			return nil, err
-		}
-		t.addrs, t.processes = t.local.Addrs(), t.local.Processes()
+		t.own(local)
+	} else if err := t.reach(""); err != nil {
+		return nil, err
 	}
-	if t.docs, err = NewEtcdDocuments(t.addrs, newPrefix(), o.Documents, o.DocumentBytes, h.opTimeout()); err == nil {
+	docs, err := NewEtcdDocuments(t.addrs, newPrefix(), o.Documents, o.DocumentBytes, h.opTimeout())
+	if err == nil {
+		t.docs, t.remove = docs, docs.Remove
 		h.progress("storing %d documents of %d bytes in etcd", o.Documents, o.DocumentBytes)
 		err = t.docs.Store(ctx)
 	}
@@ -42,28 +38,17 @@ func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (_ target, e
 	return t, nil
 }
 
-func (t *etcdTarget) close(ctx context.Context) error {
-	switch {
-	case t.local != nil:
-		return t.local.Close()
-	case t.options.Keep || t.docs == nil:
-		return nil
-	}
-	return t.docs.Remove(context.WithoutCancel(ctx))
-}
-
-func (t *etcdTarget) workload(ctx context.Context, consistency string) (loadable, error) {
+func (t *etcdTarget) subject(ctx context.Context, consistency, name string) (*Subject, error) {
 	via, err := EtcdRoute(ctx, t.addrs, t.options.Via, t.host.opTimeout())
 	if err != nil {
-		return loadable{}, err
+		return nil, err
 	}
 	w, err := t.options.etcdWorkload(t.docs, consistency)
 	if err != nil {
-		return loadable{}, err
+		return nil, err
 	}
-	return loadable{name: subjectName(w.Name, w.Consistency), subject: func(name string) (*Subject, error) {
-		return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
-	}}, nil
+	name = cmp.Or(name, subjectName(w.Name, w.Consistency))
+	return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
 }
 
 // etcdWorkload returns the etcd workload that o selects.

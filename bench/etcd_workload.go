@@ -191,13 +191,11 @@ type etcdGet struct {
 	docs   []*document
 	random *rand.Rand
 	req    pb.RangeRequest
-	key    []byte
 }
 
 func (o *etcdGet) do(ctx context.Context, kv pb.KVClient) error {
 	d := o.docs[o.random.IntN(len(o.docs))]
-	o.key = append(o.key[:0], d.path...)
-	o.req.Key = o.key
+	o.req.Key = append(o.req.Key[:0], d.path...)
 	resp, err := kv.Range(ctx, &o.req)
 	if err != nil {
 		return fmt.Errorf("get %s: %w", d.path, err)
@@ -212,16 +210,13 @@ type etcdPut struct {
 	own  []*document
 	turn int
 	req  pb.PutRequest
-	key  []byte
-	body []byte
 }
 
 func (o *etcdPut) do(ctx context.Context, kv pb.KVClient) error {
 	d := o.own[o.turn%len(o.own)]
 	o.turn++
 	seq := d.propose()
-	o.key, o.body = append(o.key[:0], d.path...), d.appendVersion(o.body[:0], seq)
-	o.req.Key, o.req.Value = o.key, o.body
+	o.req.Key, o.req.Value = append(o.req.Key[:0], d.path...), d.appendVersion(o.req.Value[:0], seq)
 	if _, err := kv.Put(ctx, &o.req); err != nil {
 		return fmt.Errorf("put %s: %w", d.path, err)
 	}
@@ -236,7 +231,6 @@ type etcdMixed struct {
 	random       *rand.Rand
 	writePercent int
 	read         pb.RangeRequest
-	readKey      []byte
 }
 
 func (o *etcdMixed) do(ctx context.Context, kv pb.KVClient) error {
@@ -248,8 +242,7 @@ func (o *etcdMixed) do(ctx context.Context, kv pb.KVClient) error {
 	if !o.read.Serializable {
 		acked = d.acked.Load()
 	}
-	o.readKey = append(o.readKey[:0], d.path...)
-	o.read.Key = o.readKey
+	o.read.Key = append(o.read.Key[:0], d.path...)
 	resp, err := kv.Range(ctx, &o.read)
 	if err != nil {
 		return fmt.Errorf("get %s: %w", d.path, err)

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -29,11 +28,8 @@ func newEtcdBulk(addrs []string, count, size int) (*etcdBulk, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i := range b.forms {
-		f := &b.forms[i]
-		// etcd returns exactly what it was sent.
-		start := f.nameAt(f.body)
-		f.stored, f.storedSeq = bytes.Clone(f.body[start:]), f.seq-start
+	for _, f := range b.forms {
+		f.expectVerbatim()
 	}
 	return &etcdBulk{bulk: b, addrs: addrs}, nil
 }

@@ -29,7 +29,7 @@ func TestEtcdBulk(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := SmokeMixedOptions()
-	m := o.mixEtcd(&experiment{host: Host{Progress: t.Logf}}, e, docs)
+	m := o.mixEtcd(&experiment{host: Host{Progress: t.Logf}}, newEtcdPlane(e, docs, o.changes()))
 	if err := m.turn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -22,12 +22,21 @@ func (x *experiment) startEtcdFilled(ctx context.Context, members, documents, by
 	if err != nil {
 		return nil, err
 	}
+	return x.fillEtcd(ctx, local, documents, bytes, changes)
+}
+
+// fillEtcd is startEtcdFilled for an etcd that runs already.
+func (x *experiment) fillEtcd(ctx context.Context, local *Local, documents, bytes, changes int) (*etcdPlane, error) {
 	docs, err := newEtcdBulk(local.Addrs(), documents, bytes)
 	if err != nil {
 		return nil, err
 	}
 	x.host.progress("storing %s in etcd", countText(documents, "package"))
-	return &etcdPlane{Local: local, docs: docs, changes: newWatchChanges(docs.bulk, "watch", changes), pool: newEtcdPool(docs.addrs)}, docs.fill(ctx)
+	return newEtcdPlane(local, docs, changes), docs.fill(ctx)
+}
+
+func newEtcdPlane(local *Local, docs *etcdBulk, changes int) *etcdPlane {
+	return &etcdPlane{Local: local, docs: docs, changes: newWatchChanges(docs.bulk, "watch", changes), pool: newEtcdPool(docs.addrs)}
 }
 
 // mostChanges returns more changes than any server makes in so many turns of a load.

@@ -81,7 +81,7 @@ func (o everywhereOptions) measure(ctx context.Context, x *experiment) error {
 
 // rollTwice deploys the class and then a new image, and returns everywhereCosts.
 func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (costs []float64, err error) {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
+	c := b.connect()
 	defer c.close()
 	if err := b.registerClusters(ctx); err != nil {
 		return nil, err
@@ -124,13 +124,13 @@ func logBytes(ctx context.Context, c *connection) (float64, error) {
 
 // addSite registers the farm's last cluster, and returns the calls to the others until the class runs there.
 func (b *orchestration) addSite(ctx context.Context) (float64, error) {
-	c, last := newConnection(b.local.Addrs()[0], b.host.opTimeout()), b.options.Clusters
+	c, last := b.connect(), b.options.Clusters
 	defer c.close()
 	others := func() (calls float64, _ error) {
 		for i := range last {
 			var counts map[string]uint64
 			name, _ := b.farm.cluster(i)
-			if err := get(ctx, b.farm.child.ready.HTTPAddr, b.host.opTimeout(), "/c/"+name+"/sim/counts", &counts); err != nil {
+			if err := b.farm.get(ctx, "/c/"+name+"/sim/counts", &counts); err != nil {
 				return 0, err
 			}
 			for call, n := range counts {

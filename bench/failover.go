@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // FailoverOptions sets how often the leader is taken down, and under what load.
@@ -171,26 +169,15 @@ func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 // verify reads every package from every node. Each must hold the last acknowledged write and must
 // have been written exactly as often as was acknowledged.
 func (f *failing) verify(ctx context.Context) error {
-	for _, addr := range f.cluster.addrs {
-		err := forEach(ctx, []string{addr}, f.host.opTimeout(), len(f.docs.docs), func(c *connection, i int) error {
-			body, err := c.call(ctx, fasthttp.MethodGet, f.docs.path(i), nil)
-			if err != nil {
-				return err
-			}
-			acked := f.docs.docs[i].acked.Load()
-			if err := f.docs.check(i, body, acked); err != nil {
-				return err
-			}
-			if got, ok := memberNumber(body, "generation"); !ok || got != uint64(acked) {
-				return wrongf("GET "+f.docs.path(i), "was written %d times, %d were acknowledged", got, acked)
-			}
-			return nil
-		})
-		if err != nil {
-			return fmt.Errorf("read back from %s: %w", addr, err)
+	return f.docs.readBack(ctx, &f.host, f.cluster.addrs, len(f.docs.docs), 1, func(i int, body []byte, acked uint32) error {
+		if err := f.docs.check(i, body, acked); err != nil {
+			return err
 		}
-	}
-	return nil
+		if got, ok := memberNumber(body, "generation"); !ok || got != uint64(acked) {
+			return wrongf("GET "+f.docs.path(i), "was written %d times, %d were acknowledged", got, acked)
+		}
+		return nil
+	})
 }
 
 // memberNumber returns the value of the first numeric member with the given name in a document.

@@ -12,7 +12,8 @@ import (
 // do in production.
 type fixedCluster struct {
 	*Local
-	cfg  LocalConfig
+	host Host
+	dir  string
 	args [][]string
 	// addrs are the HTTP addresses of the nodes, and seeds their gossip addresses.
 	addrs, seeds []string
@@ -21,7 +22,7 @@ type fixedCluster struct {
 // startFixed starts nodes and waits until each is ready.
 func (x *experiment) startFixed(ctx context.Context, nodes int) (*fixedCluster, error) {
 	x.host.progress("starting %s", countText(nodes, "node"))
-	c := &fixedCluster{Local: new(Local), cfg: x.host.localConfig(nodes, x.dir)}
+	c := &fixedCluster{Local: new(Local), host: x.host, dir: x.dir}
 	free, err := freeAddrs(3 * nodes)
 	if err != nil {
 		return nil, err
@@ -34,28 +35,15 @@ func (x *experiment) startFixed(ctx context.Context, nodes int) (*fixedCluster, 
 		c.args[i] = append(c.args[i], "--join", strings.Join(c.seeds, ","))
 	}
 	x.atEnd(c.Close)
-	if err := c.startAll(ctx); err != nil {
+	if err := c.startEach(ctx, nodes, c.start); err != nil {
 		return nil, fmt.Errorf("start a cluster of %d: %w", nodes, err)
 	}
 	return c, nil
 }
 
-func (c *fixedCluster) startAll(ctx context.Context) error {
-	for i := range c.args {
-		node, err := c.start(ctx, i)
-		if err != nil {
-			return err
-		}
-		c.nodes = append(c.nodes, node)
-	}
-	return c.awaitOK(ctx, readyPath)
-}
-
 // start starts node number i (from 0), which must not be running.
 func (c *fixedCluster) start(ctx context.Context, i int) (*child, error) {
-	cfg := c.cfg
-	cfg.Args = slices.Concat(c.args[i], cfg.Args)
-	return startNode(ctx, cfg, i+1, c.seeds[0])
+	return c.host.startNode(ctx, c.dir, i+1, len(c.addrs), c.seeds[0], slices.Concat(c.args[i], c.host.ServerArgs))
 }
 
 // closeBehind is how many entries a node may be behind to count as caught up

@@ -2,6 +2,8 @@ package bench
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,8 +14,7 @@ func (f *failing) report() {
 	f.series("acknowledged writes", "/s", throughput(acks, 100*time.Millisecond))
 	f.reportRounds(acks, true, "a kill of the leader", killPromise)
 	f.reportRounds(acks, false, "a stop of the leader", stopPromise)
-	seconds := acks[len(acks)-1].Seconds()
-	f.figure(Figure{Name: "acknowledged writes, all of the time", Value: float64(len(acks)) / seconds, Unit: "/s"})
+	f.figure(Figure{Name: "acknowledged writes, all of the time", Value: float64(len(acks)) / f.run.TurnSeconds, Unit: "/s"})
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
@@ -22,7 +23,7 @@ func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 // begins, so it includes late effects.
 func (f *failing) reportRounds(acks []time.Duration, killed bool, way string, most float64) {
 	var gaps, whole, ended []float64
-	var troubles [3]troubleCount
+	troubles := [3]troubleCount{{}, {}, {}}
 	failed, slowest := 0, time.Duration(0)
 	for i, r := range f.rounds {
 		if r.killed != killed {
@@ -50,38 +51,26 @@ func (f *failing) reportRounds(acks []time.Duration, killed bool, way string, mo
 		f.median(Figure{Name: "the leader has ended after " + way, Unit: "ms"}, ended)
 	}
 	f.figure(failures)
-	f.figure(Figure{Name: "attempts without an answer after " + way, Value: float64(troubles[troubleLost].count), Unit: "attempts", Note: troubles[troubleLost].text()})
-	f.figure(Figure{Name: "attempts answered with unable after " + way, Value: float64(troubles[troubleUnable].count), Unit: "attempts", Note: troubles[troubleUnable].text()})
+	f.figure(troubles[troubleLost].figure("attempts without an answer after " + way))
+	f.figure(troubles[troubleUnable].figure("attempts answered with unable after " + way))
 	f.figure(Figure{Name: "slowest write around " + way, Value: milliseconds(slowest), Unit: "ms"})
 	f.median(Figure{Name: "whole again after " + way, Unit: "s", Note: fmt.Sprintf("the node is started again %s after it has ended", f.options.Calm)}, whole)
 }
 
-// troubleCount counts attempts that were not acknowledged, and why.
-type troubleCount struct {
-	count int
-	texts map[string]int
-}
+// troubleCount counts attempts that were not acknowledged, by their reason.
+type troubleCount map[string]int
 
-func (c *troubleCount) add(text string) {
-	if c.texts == nil {
-		c.texts = map[string]int{}
-	}
-	c.count++
-	c.texts[text]++
-}
-
-// text returns the most frequent reason.
-func (c *troubleCount) text() string {
-	most, text := 0, ""
-	for t, n := range c.texts {
-		if n > most || n == most && t < text {
-			most, text = n, t
+// figure returns the number of attempts, with the most frequent reason in its note.
+func (c troubleCount) figure(name string) Figure {
+	f, most := Figure{Name: name, Unit: "attempts"}, 0
+	for _, reason := range slices.Sorted(maps.Keys(c)) {
+		f.Value += float64(c[reason])
+		if c[reason] > most {
+			most = c[reason]
+			f.Note = "sent again to the next node, with the same Idempotency-Key; most often: " + reason
 		}
 	}
-	if most == 0 {
-		return ""
-	}
-	return "sent again to the next node, with the same Idempotency-Key; most often: " + text
+	return f
 }
 
 // countTroubles counts attempts that were not acknowledged, by kind.
@@ -89,7 +78,7 @@ func (f *failing) countTroubles(from, to time.Duration, counts *[3]troubleCount)
 	for _, c := range f.load.clients {
 		for _, t := range c.troubles {
 			if t.at > from && t.at <= to {
-				counts[t.kind].add(t.text)
+				counts[t.kind][t.text]++
 			}
 		}
 	}

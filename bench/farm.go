@@ -13,7 +13,8 @@ import (
 
 // Farm is a set of simulated clusters in one child process.
 type Farm struct {
-	child *child
+	child   *child
+	timeout time.Duration
 	// crms holds the gRPC address of each cluster of a platform, by name. It is nil for ideal CRMs.
 	crms map[string]any
 }
@@ -45,7 +46,7 @@ func (x *experiment) startFarm(ctx context.Context, o OrchestrateOptions) (*Farm
 		return nil, err
 	}
 	x.atEnd(c.stop)
-	f := &Farm{child: c}
+	f := &Farm{child: c, timeout: x.host.opTimeout()}
 	if o.platformSecond > 0 {
 		data, err := os.ReadFile(readyFile)
 		if err == nil {
@@ -86,17 +87,25 @@ func (f *Farm) document(i int) []byte {
 // on a platform.
 func (f *Farm) cluster(i int) (name, baseURL string) {
 	name = fmt.Sprintf("%s-%04d", farmName, i+1)
-	return name, "http://" + f.child.ready.HTTPAddr + "/c/" + name
+	return name, "http://" + f.addr() + "/c/" + name
 }
 
 // units returns the units of all clusters.
-func (f *Farm) units(ctx context.Context, timeout time.Duration) (units []FarmUnit, err error) {
-	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/units", &units)
+func (f *Farm) units(ctx context.Context) (units []FarmUnit, err error) {
+	err = f.get(ctx, "/farm/units", &units)
 	return units, err
 }
 
 // calls returns the number of calls by name.
-func (f *Farm) calls(ctx context.Context, timeout time.Duration) (counts map[string]uint64, err error) {
-	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/counts", &counts)
+func (f *Farm) calls(ctx context.Context) (counts map[string]uint64, err error) {
+	err = f.get(ctx, "/farm/counts", &counts)
 	return counts, err
+}
+
+// addr returns the address of the simulator, which is also that of each cluster's Kubernetes.
+func (f *Farm) addr() string { return f.child.ready.HTTPAddr }
+
+// get reads a document of the simulator.
+func (f *Farm) get(ctx context.Context, path string, into any) error {
+	return get(ctx, f.addr(), f.timeout, path, into)
 }

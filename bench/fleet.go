@@ -92,12 +92,14 @@ func (o fleetOptions) compareNamed(ctx context.Context, small, large *orchestrat
 	var gross, net [2][]float64
 	for range o.turns {
 		for i, b := range []*orchestration{small, large} {
-			before := sampleUsage(b.local.Processes())
-			took, err := b.deployNamed(ctx, o.named, small.options.Clusters)
+			var took time.Duration
+			cpu, _, err := cpuSeconds(b.local.Processes(), func() (err error) {
+				took, err = b.deployNamed(ctx, o.named, small.options.Clusters)
+				return err
+			})
 			if err != nil {
 				return err
 			}
-			cpu, _ := cpuOf(sampleUsage(b.local.Processes()).since(before))
 			gross[i] = append(gross[i], 1000*cpu/float64(o.named))
 			net[i] = append(net[i], 1000*(cpu-b.restingCPU*took.Seconds())/float64(o.named))
 		}

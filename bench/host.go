@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -48,18 +47,6 @@ func (h *Host) opTimeout() time.Duration {
 		return h.OpTimeout
 	}
 	return DefaultOpTimeout
-}
-
-func (h *Host) localConfig(nodes int, dir string) LocalConfig {
-	return LocalConfig{
-		Executable: h.Executable, Env: h.Env, Nodes: nodes, Dir: dir, Args: h.ServerArgs,
-		CPUProfileDir: h.CPUProfileDir, ProfileVerb: h.ProfileVerb,
-	}
-}
-
-func (h *Host) startLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
-	h.progress("starting %s", countText(nodes, "node"))
-	return StartLocal(ctx, h.localConfig(nodes, dir))
 }
 
 func (h *Host) progress(format string, args ...any) {

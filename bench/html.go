@@ -5,7 +5,6 @@ import (
 	"fmt"
 	htmltemplate "html/template"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -123,13 +122,8 @@ func (r *Report) htmlPage() htmlPage {
 
 func tallyOf(promises []Promise) []htmlTally {
 	met, missed, absent := tallyPromises(promises)
-	var tallies []htmlTally
-	for _, t := range []htmlTally{{met, "met", "met"}, {missed, "missed", "missed"}, {absent, "not measured", "absent"}} {
-		if t.Count > 0 {
-			tallies = append(tallies, t)
-		}
-	}
-	return tallies
+	tallies := []htmlTally{{met, "met", "met"}, {missed, "missed", "missed"}, {absent, "not measured", "absent"}}
+	return slices.DeleteFunc(tallies, func(t htmlTally) bool { return t.Count == 0 })
 }
 
 func htmlPromises(promises []Promise) []htmlPromise {
@@ -202,17 +196,9 @@ func (r *Run) settingsLine() string {
 		parts = append(parts, countText(r.Clients, "client"))
 	}
 	if r.Turns > 0 {
-		text := countText(r.Turns, "turn")
-		if r.TurnSeconds > 0 {
-			text += " of " + seconds(r.TurnSeconds).String()
-		}
-		parts = append(parts, text)
+		parts = append(parts, r.turnsText())
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
-		if value := r.Settings[name]; value != "" {
-			parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+value)
-		}
-	}
+	parts = append(parts, r.settingsTexts()...)
 	if text := othersText(r.OthersShare); text != "" {
 		parts = append(parts, text)
 	}
@@ -221,24 +207,16 @@ func (r *Run) settingsLine() string {
 
 // cells returns the values for subjectColumns.
 func (s *SubjectReport) cells() []string {
-	return []string{
-		numberText(s.OpsPerSecond.Median), numberText(s.OpsPerSecond.Min) + "–" + numberText(s.OpsPerSecond.Max),
-		microText(s.Latency.P50), microText(s.Latency.P90), microText(s.Latency.P99), microText(s.Latency.P999), microText(s.Latency.Max),
-		strconv.FormatUint(s.errorCount(), 10),
-		microText(s.ServerCPUMicros), microText(s.ClientCPUMicros),
-		allocsText(s.ServerAllocsPerOp), memoryText(s.AnonymousBytes), memoryText(s.ResidentBytes),
-	}
+	rate := s.OpsPerSecond
+	return append([]string{numberText(rate.Median), numberText(rate.Min) + "–" + numberText(rate.Max)}, s.costCells()...)
 }
 
 func (f Figure) html() htmlFigure {
 	h := htmlFigure{Name: f.Name, Value: valueText(f.Value, f.Unit), Spread: spreadText(f.Spread, f.Unit), Note: f.Note}
 	var wanted []string
 	met := true
-	switch {
-	case f.Least != nil && f.Unit == unitYesNo:
-		wanted, met = append(wanted, yesNo(*f.Least)), f.Value >= *f.Least
-	case f.Least != nil:
-		wanted, met = append(wanted, "≥ "+targetText(*f.Least, f.Unit)), met && f.Value >= *f.Least
+	if f.Least != nil {
+		wanted, met = append(wanted, atLeastText(*f.Least, f.Unit)), f.Value >= *f.Least
 	}
 	if f.Most != nil {
 		wanted, met = append(wanted, "≤ "+targetText(*f.Most, f.Unit)), met && f.Value <= *f.Most

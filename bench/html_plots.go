@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // Sizes in pixels of a whole plot and of the margins around its area.
@@ -114,11 +115,8 @@ func latencyPlot(subjects []SubjectReport, classes []string) *plot {
 	}
 	d := drawLines("latency by percentile", tallHeight, percentileAxis(most), logAxis("latency (log scale)", lo, hi, shortTime), curves)
 	p := &plot{Title: "Latency by percentile", Tall: true, Legend: legendOf(curves), SVG: d.html(), Note: "Lower is better. Dots: 50 % and 99 %."}
-	for _, s := range subjects {
-		if s.RatePerSecond > 0 {
-			p.Note += " At a fixed rate: from when an operation should have begun."
-			break
-		}
+	if slices.ContainsFunc(subjects, func(s SubjectReport) bool { return s.RatePerSecond > 0 }) {
+		p.Note += " At a fixed rate: from when an operation should have begun."
 	}
 	return p
 }
@@ -158,7 +156,7 @@ func seriesPlots(title string, series []Series, classes []string) []plot {
 		}
 		x := linearAxis("seconds", min(from, 0), to, 8, roundText)
 		x.hi = max(to, x.lo+1e-3)
-		x.ticks = ticksUpTo(x.ticks, x.hi)
+		x.ticks = slices.DeleteFunc(x.ticks, func(t tick) bool { return t.value > x.hi*(1+1e-9) })
 		y := linearAxis(unit, 0, most, 5, roundText)
 		title := title
 		if len(curves) == 1 {
@@ -167,15 +165,6 @@ func seriesPlots(title string, series []Series, classes []string) []plot {
 		plots = append(plots, plot{Title: title, Legend: legendOf(curves), SVG: drawLines(title, plotHeight, x, y, curves).html()})
 	}
 	return plots
-}
-
-func ticksUpTo(ticks []tick, hi float64) []tick {
-	for i, t := range ticks {
-		if t.value > hi*(1+1e-9) {
-			return ticks[:i]
-		}
-	}
-	return ticks
 }
 
 // ratesPlot draws operations per second: a bar to the median, a line from the
@@ -236,10 +225,7 @@ func (p *Promise) gauge() *drawing {
 	d := &drawing{width: width, height: height, about: fmt.Sprintf("%.2f of the target", score(*p.Value))}
 	place := func(v float64) float64 { return 5 + x.at(max(score(v), 1/reach))*(width-10) }
 	const middle = height / 2
-	class := "missed"
-	if p.Met {
-		class = "met"
-	}
+	class := p.class()
 	d.line("rail", 5, middle, width-5, middle)
 	d.line("target", width/2, 2, width/2, height-2)
 	if p.Spread != nil {

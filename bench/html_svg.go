@@ -80,9 +80,6 @@ type plot struct {
 	Tall bool
 }
 
-// colours is the number of colors in the style sheet: c0 to c7.
-const colours = 8
-
 // coloursOf assigns a class to each name. Reference subjects get the same color in every plot of a
 // report.
 func coloursOf(names []string) []string {
@@ -90,6 +87,7 @@ func coloursOf(names []string) []string {
 		part   string
 		colour int
 	}{{"etcd", 1}, {"plain", 7}, {"fsync", 6}}
+	free := []int{0, 2, 3, 4, 5} // the style sheet has c0 to c7
 	classes := make([]string, len(names))
 	next := 0
 	for i, name := range names {
@@ -100,9 +98,7 @@ func coloursOf(names []string) []string {
 			}
 		}
 		if colour < 0 {
-			for colour = next % colours; colour == 1 || colour >= 6; colour = next % colours {
-				next++
-			}
+			colour = free[next%len(free)]
 			next++
 		}
 		classes[i] = "c" + strconv.Itoa(colour)

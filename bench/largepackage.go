@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -85,20 +86,24 @@ func runPackageCommands(ctx context.Context, x *experiment, classes, repeats int
 		if command.name == "apply" {
 			runs = 1
 		}
-		if err := x.host.settle(ctx, b.local.Addrs()[0], 200*time.Millisecond, restLimit); err != nil {
+		if err := x.host.settle(ctx, b.addr(), 200*time.Millisecond, restLimit); err != nil {
 			return err
 		}
-		before := sampleUsage(b.local.Processes())
-		for range runs {
-			cmd := exec.CommandContext(ctx, x.host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.local.Addrs()[0]}, command.args...)...)
-			var messages strings.Builder
-			cmd.Env, cmd.Stderr = append(x.host.Env[:len(x.host.Env):len(x.host.Env)], "HOME="+x.dir), &messages
-			// A failure has the same exit code as a difference, but it comes with a message.
-			if err := cmd.Run(); cmd.ProcessState.ExitCode() != command.exitCode || err != nil && messages.Len() > 0 {
-				return fmt.Errorf("%s: %w: %s", command.name, exitError(err), excerpt([]byte(messages.String())))
+		cpu, _, err := cpuSeconds(b.local.Processes(), func() error {
+			for range runs {
+				cmd := exec.CommandContext(ctx, x.host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.addr()}, command.args...)...)
+				var messages strings.Builder
+				cmd.Env, cmd.Stderr = append(slices.Clone(x.host.Env), "HOME="+x.dir), &messages
+				// A failure has the same exit code as a difference, but it comes with a message.
+				if err := cmd.Run(); cmd.ProcessState.ExitCode() != command.exitCode || err != nil && messages.Len() > 0 {
+					return fmt.Errorf("%s: %w: %s", command.name, exitError(err), excerpt([]byte(messages.String())))
+				}
 			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
-		cpu, _ := cpuOf(sampleUsage(b.local.Processes()).since(before))
 		costs[command.name] = append(costs[command.name], cpu/float64(runs))
 	}
 	return b.compare(ctx)

@@ -74,10 +74,7 @@ func (t *tally) add(err error) {
 }
 
 func (t *tally) sample(text string) {
-	if slices.Contains(t.samples, text) {
-		return
-	}
-	if len(t.samples) < maxSamples {
+	if len(t.samples) < maxSamples && !slices.Contains(t.samples, text) {
 		t.samples = append(t.samples, text)
 	}
 }

@@ -131,7 +131,6 @@ func TestRunTakesTurns(t *testing.T) {
 	var order []string
 	plan := Plan{
 		Name: "waiting", Load: shortLoad, Turns: 3, Subjects: []*Subject{a, b}, Baseline: "b",
-		Targets:  map[string]float64{"a": 1.5},
 		Progress: func(subject string, turn int, _ Turn) { order = append(order, fmt.Sprint(subject, turn)) },
 	}
 	run, err := plan.Run(t.Context())
@@ -148,7 +147,7 @@ func TestRunTakesTurns(t *testing.T) {
 		t.Fatalf("got %d subjects and %d ratios", len(run.Subjects), len(run.Ratios))
 	}
 	ratio := run.Ratios[0]
-	if ratio.Subject != "a" || ratio.Baseline != "b" || ratio.Target != 1.5 {
+	if ratio.Subject != "a" || ratio.Baseline != "b" {
 		t.Errorf("got ratio %+v", ratio)
 	}
 	var want []float64

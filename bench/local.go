@@ -12,23 +12,6 @@ import (
 	"time"
 )
 
-// LocalConfig describes a control plane on this host.
-type LocalConfig struct {
-	// Executable is the program whose server command runs a node.
-	Executable string
-	// Env is the whole environment of the nodes.
-	Env   []string
-	Nodes int
-	// Dir receives the data and the logs of the nodes.
-	Dir string
-	// Args are added to the arguments of every node.
-	Args []string
-	// CPUProfileDir, if not empty, receives a CPU profile of every node, recorded with ProfileVerb
-	// (see Host).
-	CPUProfileDir string
-	ProfileVerb   []string
-}
-
 // Local is a group of servers on loopback: a control plane, an etcd or a plain server. Each node is
 // a child process of the harness.
 type Local struct {
@@ -38,26 +21,34 @@ type Local struct {
 // readyTimeout is the timeout of one readiness check.
 const readyTimeout = 5 * time.Second
 
-// StartLocal starts the nodes and waits until each is ready. The first is the
-// seed that the others join.
-func StartLocal(ctx context.Context, cfg LocalConfig) (*Local, error) {
+// startLocal starts nodes with their data and logs in dir, and waits until each is ready. The first
+// is the seed that the others join.
+func (h *Host) startLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
+	h.progress("starting %s", countText(nodes, "node"))
 	l := new(Local)
-	if err := l.start(ctx, cfg); err != nil {
-		return nil, errors.Join(fmt.Errorf("start a cluster of %d: %w", cfg.Nodes, err), l.Close())
+	if err := l.start(ctx, h, nodes, dir); err != nil {
+		return nil, errors.Join(fmt.Errorf("start a cluster of %d: %w", nodes, err), l.Close())
 	}
 	return l, nil
 }
 
-func (l *Local) start(ctx context.Context, cfg LocalConfig) error {
-	if cfg.Nodes < 1 {
+func (l *Local) start(ctx context.Context, h *Host, nodes int, dir string) error {
+	if nodes < 1 {
 		return errors.New("it has no nodes")
 	}
 	seed, err := freeAddr()
 	if err != nil {
 		return err
 	}
-	for i := range cfg.Nodes {
-		node, err := startNode(ctx, cfg, i+1, seed)
+	return l.startEach(ctx, nodes, func(ctx context.Context, i int) (*child, error) {
+		return h.startNode(ctx, dir, i+1, nodes, seed, h.ServerArgs)
+	})
+}
+
+// startEach starts the nodes in the order of their numbers (from 0), and waits until all are ready.
+func (l *Local) startEach(ctx context.Context, nodes int, start func(ctx context.Context, i int) (*child, error)) error {
+	for i := range nodes {
+		node, err := start(ctx, i)
 		if err != nil {
 			return err
 		}
@@ -76,10 +67,11 @@ func (l *Local) awaitOK(ctx context.Context, path string) error {
 	return nil
 }
 
-// startNode starts node number i (from 1). The first listens for gossip at seed.
-func startNode(ctx context.Context, cfg LocalConfig, i int, seed string) (*child, error) {
+// startNode starts node number i (from 1) of so many, with a folder below parent. The first listens
+// for gossip at seed. more is added to its arguments.
+func (h *Host) startNode(ctx context.Context, parent string, i, nodes int, seed string, more []string) (*child, error) {
 	name := fmt.Sprintf("n%d", i)
-	dir := filepath.Join(cfg.Dir, name)
+	dir := filepath.Join(parent, name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -95,19 +87,19 @@ func startNode(ctx context.Context, cfg LocalConfig, i int, seed string) (*child
 		"--http-addr", "127.0.0.1:0",
 		"--cluster-addr", "127.0.0.1:0",
 		"--gossip-addr", gossip,
-		"--bootstrap-expect", fmt.Sprint(cfg.Nodes),
+		"--bootstrap-expect", fmt.Sprint(nodes),
 		"--ready-file", readyFile,
 	}
-	if cfg.Nodes > 1 {
+	if nodes > 1 {
 		args = append(args, "--join", seed)
 	}
-	args = append(args, cfg.Args...)
-	if cfg.CPUProfileDir != "" {
-		profile := filepath.Join(cfg.CPUProfileDir, fmt.Sprintf("%s-of-%d.pprof", name, cfg.Nodes))
-		args = slices.Concat(cfg.ProfileVerb, []string{"--out", profile, "--"}, args)
+	args = append(args, more...)
+	if h.CPUProfileDir != "" {
+		profile := filepath.Join(h.CPUProfileDir, fmt.Sprintf("%s-of-%d.pprof", name, nodes))
+		args = slices.Concat(h.ProfileVerb, []string{"--out", profile, "--"}, args)
 	}
 	return startChild(ctx, childConfig{
-		name: name, executable: cfg.Executable, args: args, env: cfg.Env,
+		name: name, executable: h.Executable, args: args, env: h.Env,
 		readyFile: readyFile, logFile: filepath.Join(dir, "log"),
 	})
 }
@@ -164,11 +156,8 @@ var Vias = []string{"all", "leader", "follower"}
 // followers'. It asks the control plane for the roles. It cannot identify members that are reached
 // at addresses other than the advertised ones.
 func Route(ctx context.Context, addrs []string, via string, timeout time.Duration) ([]string, error) {
-	if via == "" || via == Vias[0] {
-		return addrs, nil
-	}
-	if via != Vias[1] && via != Vias[2] {
-		return nil, viaError(via)
+	if via != viaLeader && via != viaFollower {
+		return routeToAll(addrs, via)
 	}
 	members, err := Members(ctx, addrs[0], timeout)
 	if err != nil {
@@ -176,7 +165,7 @@ func Route(ctx context.Context, addrs []string, via string, timeout time.Duratio
 	}
 	var chosen []string
 	for _, m := range members {
-		if (m.Role == "leader") == (via == Vias[1]) {
+		if (m.Role == "leader") == (via == viaLeader) {
 			for _, addr := range addrs {
 				if plain, _ := withoutToken(addr); plain == m.HTTPAddr {
 					chosen = append(chosen, addr)
@@ -194,6 +183,10 @@ func Route(ctx context.Context, addrs []string, via string, timeout time.Duratio
 	return chosen, nil
 }
 
-func viaError(via string) error {
-	return fmt.Errorf("via %q is not one of %s", via, strings.Join(Vias, ", "))
+// routeToAll is the route for a via that names no role.
+func routeToAll(addrs []string, via string) ([]string, error) {
+	if via != "" && via != viaAll {
+		return nil, fmt.Errorf("via %q is not one of %s", via, strings.Join(Vias, ", "))
+	}
+	return addrs, nil
 }

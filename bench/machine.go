@@ -76,9 +76,6 @@ func filesystemIn(mounts, dir string) string {
 // selfCPU returns the CPU time of this process, with a resolution of 10 ms. It returns 0 except on
 // Linux.
 func selfCPU() time.Duration {
-	cpu, err := readCPU(os.Getpid())
-	if err != nil {
-		return 0
-	}
+	cpu, _ := readCPU(os.Getpid()) // It is 0 after an error.
 	return cpu
 }

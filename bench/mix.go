@@ -43,14 +43,8 @@ func (o MixedOptions) mixOprc(x *experiment, name string, p *plane, changes *wat
 }
 
 // mixEtcd returns the mix for an etcd.
-func (o MixedOptions) mixEtcd(x *experiment, etcd *Local, docs *etcdBulk) *mix {
-	changes, pool := newWatchChanges(docs.bulk, "watch", o.changes()), newEtcdPool(docs.addrs)
-	s := &Subject{Name: EtcdName, Labels: map[string]string{"workload": "mixed", "target": EtcdName}, Processes: etcd.Processes()}
-	w := &watching{changes: changes, watchers: o.Watchers, limit: o.Limit, follow: docs.followEtcd(newEtcdPool(docs.addrs)), ready: docs.await}
-	return o.newMix(x, s, w, func(i int) (read, write Session) {
-		session := func(op etcdOperation) Session {
-			return &etcdSession{pool: pool, conn: pool.open(i), timeout: DefaultOpTimeout, op: op}
-		}
-		return session(&etcdBulkGet{docs: docs, random: newRand(i)}), session(&etcdChange{docs: docs, changer: changes.changer(i, o.Mix.Clients)})
-	})
+func (o MixedOptions) mixEtcd(x *experiment, p *etcdPlane) *mix {
+	gets, puts := p.gets(EtcdName), p.puts(EtcdName, o.Mix.Clients)
+	s := &Subject{Name: EtcdName, Labels: map[string]string{"workload": "mixed", "target": EtcdName}, Processes: p.Processes()}
+	return o.newMix(x, s, p.watch(o.Watchers, o.Limit), func(i int) (read, write Session) { return gets.Open(i), puts.Open(i) })
 }

@@ -96,7 +96,7 @@ func (o MixedOptions) changes() int {
 // acknowledged before it began, if a watcher does not get each change once and in order, or if the
 // clusters do not hold what was deployed.
 func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
-	etcd, err := x.start(ctx, x.host.startEtcd, o.Nodes)
+	members, err := x.start(ctx, x.host.startEtcd, o.Nodes)
 	if err != nil {
 		return err
 	}
@@ -104,12 +104,8 @@ func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
 	if err != nil {
 		return err
 	}
-	etcdDocs, err := newEtcdBulk(etcd.Addrs(), o.Documents, o.Bytes)
+	etcd, err := x.fillEtcd(ctx, members, o.Documents, o.Bytes, o.changes())
 	if err != nil {
-		return err
-	}
-	x.host.progress("storing %s in etcd", countText(o.Documents, "package"))
-	if err := etcdDocs.fill(ctx); err != nil {
 		return err
 	}
 	rolls, err := x.startRollouts(ctx, o.Rollouts, p.Local, o.RolloutRate)
@@ -117,7 +113,7 @@ func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
 		return err
 	}
 	changes := newWatchChanges(p.docs, "GET "+watchPath, o.changes())
-	ours, theirs := o.mixOprc(x, "mix", p, changes), o.mixEtcd(x, etcd, etcdDocs)
+	ours, theirs := o.mixOprc(x, "mix", p, changes), o.mixEtcd(x, etcd)
 	rolling := o.mixOprc(x, "mix while deployments are rolled out", p, changes)
 	for range o.Turns {
 		if err := takeTurns(ctx, 1, ours.recorder, theirs.recorder); err != nil {
@@ -128,7 +124,7 @@ func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
 		}
 	}
 	o.figures(x, ours, theirs, rolling, rolls.rates)
-	return inOrder(ctx, etcdDocs.verify, p.verify)
+	return inOrder(ctx, etcd.docs.verify, p.verify)
 }
 
 // figures reports the results of the turns.

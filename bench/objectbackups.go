@@ -48,9 +48,10 @@ func (o objectBackupOptions) describe() Run { return o.whole.describe("backups",
 
 func (o objectBackupOptions) measure(ctx context.Context, x *experiment) error {
 	// The memory of a fleet would hide that of a backup, so the sizes are compared with one site.
-	return inOrder(ctx,
-		func(ctx context.Context) error { return o.withSites(ctx, x, 1, o.compareSizes) },
-		func(ctx context.Context) error { return o.withSites(ctx, x, o.whole.Clusters, o.deployBeside) })
+	if err := o.withSites(ctx, x, 1, o.compareSizes); err != nil {
+		return err
+	}
+	return o.withSites(ctx, x, o.whole.Clusters, o.deployBeside)
 }
 
 // withSites measures with a new node, whose class runs at every site.
@@ -63,15 +64,9 @@ func (o objectBackupOptions) withSites(ctx context.Context, x *experiment, sites
 		if err != nil {
 			return err
 		}
-		c := newConnection(b.local.Addrs()[0], fleet.Limit)
+		c := newConnection(b.addr(), fleet.Limit)
 		defer c.close()
-		if err = b.registerClusters(ctx); err == nil {
-			err = b.applyShops(1, `{}`)(ctx)
-		}
-		if err == nil {
-			err = b.awaitShops(ctx, 1, sites)
-		}
-		if err != nil {
+		if err := inOrder(ctx, b.registerClusters, b.runShops); err != nil {
 			return err
 		}
 		figures, err := measure(ctx, b, c)
@@ -148,7 +143,7 @@ func (o objectBackupOptions) deployBeside(ctx context.Context, b *orchestration,
 		err = deploy(&seconds[0])
 	}
 	if err == nil {
-		err = b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, 1, `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h"}`))
+		err = b.applyBackups(ctx, 1, "")
 	}
 	began := time.Now()
 	if err == nil {

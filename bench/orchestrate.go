@@ -159,10 +159,21 @@ func (b *orchestration) deploy(ctx context.Context) error {
 	return inOrder(ctx, b.registerClusters, b.converge, b.compare)
 }
 
+// addr returns the address of the first node, which gets the requests that are not spread.
+func (b *orchestration) addr() string { return b.local.Addrs()[0] }
+
+// connect returns a connection to the first node. It does no I/O.
+func (b *orchestration) connect() *connection { return newConnection(b.addr(), b.host.opTimeout()) }
+
+// forEach calls fn for 0 to n-1, several at a time, over connections to all nodes.
+func (b *orchestration) forEach(ctx context.Context, n int, fn func(c *connection, i int) error) error {
+	return forEach(ctx, b.local.Addrs(), b.host.opTimeout(), n, fn)
+}
+
 // until polls a node until a condition holds or the limit expires. ask checks the condition and
 // describes the progress.
 func (b *orchestration) until(ctx context.Context, what string, every time.Duration, ask func(c *connection) (done bool, progress string, err error)) error {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
+	c := b.connect()
 	defer c.close()
 	if err := poll(ctx, b.options.Limit, every, func() (bool, string, error) { return ask(c) }); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -173,7 +184,7 @@ func (b *orchestration) until(ctx context.Context, what string, every time.Durat
 // registerClusters registers the clusters and waits until all are healthy.
 func (b *orchestration) registerClusters(ctx context.Context) error {
 	began := time.Now()
-	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
+	err := b.forEach(ctx, b.options.Clusters, func(c *connection, i int) error {
 		_, err := c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(i))
 		return err
 	})
@@ -253,14 +264,14 @@ func (b *orchestration) create(ctx context.Context, c *connection, key, where st
 
 // converge creates the deployments and waits until all run.
 func (b *orchestration) converge(ctx context.Context) error {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
+	c := b.connect()
 	defer c.close()
 	if err := storePackage(ctx, c, orchestrateName); err != nil {
 		return err
 	}
 	before, began := sampleUsage(b.local.Processes()), time.Now()
 	peak, err := peakMemory(ctx, b.local.Processes(), func() error {
-		err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Deployments, func(c *connection, i int) error {
+		err := b.forEach(ctx, b.options.Deployments, func(c *connection, i int) error {
 			return b.create(ctx, c, deploymentName(i), b.anywhere())
 		})
 		if err != nil {

@@ -13,7 +13,7 @@ func (b *orchestration) deployNamed(ctx context.Context, count, among int) (time
 	first, began := b.named, time.Now()
 	b.named += count
 	key := func(i int) string { return fmt.Sprintf("named-%06d", i) }
-	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), count, func(c *connection, i int) error {
+	err := b.forEach(ctx, count, func(c *connection, i int) error {
 		targets := make([]string, b.options.UnitsEach)
 		for n := range targets {
 			targets[n], _ = b.farm.cluster(((first+i)*len(targets) + n) % among)

@@ -13,7 +13,7 @@ import (
 // compare fails unless the clusters hold exactly the units that are recorded as
 // running.
 func (b *orchestration) compare(ctx context.Context) error {
-	held, err := b.farm.units(ctx, b.host.opTimeout())
+	held, err := b.farm.units(ctx)
 	if err != nil {
 		return fmt.Errorf("list units of the clusters: %w", err)
 	}
@@ -67,7 +67,7 @@ func (b *orchestration) keep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.host.settle(ctx, b.local.Addrs()[0], b.options.Settle, b.options.Limit); err != nil {
+	if err := b.host.settle(ctx, b.addr(), b.options.Settle, b.options.Limit); err != nil {
 		return err
 	}
 	b.host.progress("measuring for %s while nothing changes", b.options.Quiet)
@@ -112,7 +112,7 @@ func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSampl
 	if s.index, err = b.host.appliedIndex(ctx, leader.ready.HTTPAddr); err != nil {
 		return s, err
 	}
-	calls, err := b.farm.calls(ctx, b.host.opTimeout())
+	calls, err := b.farm.calls(ctx)
 	if err != nil {
 		return s, fmt.Errorf("count calls: %w", err)
 	}

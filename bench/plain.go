@@ -61,10 +61,10 @@ func ServePlain(ctx context.Context, addr, answersFile, readyFile string) error 
 
 func writeAnswers(path string, answers []answer) error {
 	data, err := json.Marshal(answers)
-	if err != nil {
-		return fmt.Errorf("write answers: %w", err)
+	if err == nil {
+		err = os.WriteFile(path, data, 0o600)
 	}
-	if err := os.WriteFile(path, data, 0o600); err != nil {
+	if err != nil {
 		return fmt.Errorf("write answers: %w", err)
 	}
 	return nil

@@ -88,14 +88,14 @@ func (b *orchestration) deployOne(ctx context.Context, among int, hang bool) (ca
 		}
 		defer closing(&err, func() error { return b.fault(ctx, `{}`) })
 	}
-	before, err := b.farm.calls(ctx, b.host.opTimeout())
+	before, err := b.farm.calls(ctx)
 	if err != nil {
 		return 0, 0, err
 	}
 	if took, err = b.deployNamed(ctx, 1, among); err != nil {
 		return 0, 0, err
 	}
-	after, err := b.farm.calls(ctx, b.host.opTimeout())
+	after, err := b.farm.calls(ctx)
 	for name, n := range after {
 		if strings.HasPrefix(name, "kube-") || name == "deploy" || name == "status" || name == "record" {
 			calls += float64(n - before[name])
@@ -106,10 +106,8 @@ func (b *orchestration) deployOne(ctx context.Context, among int, hang bool) (ca
 
 // fault sets the faults of the last cluster.
 func (b *orchestration) fault(ctx context.Context, faults string) error {
-	c := newConnection(b.farm.child.ready.HTTPAddr, b.host.opTimeout())
-	defer c.close()
 	name, _ := b.farm.cluster(b.options.Clusters - 1)
-	if _, err := c.call(ctx, fasthttp.MethodPut, "/c/"+name+"/sim/faults", []byte(faults)); err != nil {
+	if _, err := send(ctx, b.farm.addr(), b.host.opTimeout(), fasthttp.MethodPut, "/c/"+name+"/sim/faults", []byte(faults)); err != nil {
 		return fmt.Errorf("set faults: %w", err)
 	}
 	return nil

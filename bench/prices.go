@@ -46,7 +46,7 @@ func (o pricesOptions) measure(ctx context.Context, x *experiment) error {
 	x.host.Env = append(slices.Clone(x.host.Env), "OPRC_BACKUP_DIRECTORY="+filepath.Join(x.dir, "backups"))
 	b, err := x.openShops(ctx, o.whole, true)
 	if err == nil {
-		err = inOrder(ctx, b.applyShops(1, `{}`), func(ctx context.Context) error { return b.awaitShops(ctx, 1, o.whole.Clusters) })
+		err = b.runShops(ctx)
 	}
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (o pricesOptions) measure(ctx context.Context, x *experiment) error {
 	}
 	x.figure(Figure{Name: pricesTime, Value: time.Since(began).Seconds(), Unit: "s"})
 	x.figure(Figure{Name: pricesMemory, Value: peak, Unit: "MiB"})
-	node := b.local.Addrs()[0]
+	node := b.addr()
 	if err := b.host.settle(ctx, node, o.whole.Settle, o.whole.Limit); err != nil {
 		return err
 	}
@@ -73,13 +73,11 @@ func (o pricesOptions) measure(ctx context.Context, x *experiment) error {
 
 // publish waits until all guards have reported the prices, and then reads the last price at the last site.
 func (o pricesOptions) publish(ctx context.Context, b *orchestration) error {
-	c := newConnection(b.local.Addrs()[0], o.whole.Limit)
-	defer c.close()
 	var lines []byte
 	for n := range o.prices {
 		lines = fmt.Appendf(lines, `{"id":"p-%d","entries":{"price":%d}}`+"\n", n+1, 10*n+9)
 	}
-	if _, err := c.call(ctx, fasthttp.MethodPut, firstShopPath+"/publications/prices", lines); err != nil {
+	if _, err := send(ctx, b.addr(), o.whole.Limit, fasthttp.MethodPut, firstShopPath+"/publications/prices", lines); err != nil {
 		return err
 	}
 	return b.until(ctx, "all sites have the prices", time.Second, func(c *connection) (bool, string, error) {

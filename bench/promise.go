@@ -44,14 +44,18 @@ func (p *Promise) target() *float64 {
 func (p *Promise) wantedText() string {
 	switch {
 	case p.AtLeast != nil:
-		if p.Unit == unitYesNo {
-			return yesNo(*p.AtLeast)
-		}
-		return "≥ " + targetText(*p.AtLeast, p.Unit)
+		return atLeastText(*p.AtLeast, p.Unit)
 	case p.AtMost != nil:
 		return "≤ " + targetText(*p.AtMost, p.Unit)
 	}
 	return ""
+}
+
+func atLeastText(v float64, unit string) string {
+	if unit == unitYesNo {
+		return yesNo(v)
+	}
+	return "≥ " + targetText(v, unit)
 }
 
 // targetText formats a target, which is a round number, with its unit.
@@ -66,13 +70,10 @@ func (p *Promise) valueText() string {
 
 // verdict is met, missed, or not measured.
 func (p *Promise) verdict() string {
-	switch {
-	case p.Value == nil:
+	if p.Value == nil {
 		return "not measured"
-	case p.Met:
-		return "met"
 	}
-	return "missed"
+	return verdictClass(p.Met)
 }
 
 // class returns the CSS class of the verdict.

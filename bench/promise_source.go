@@ -56,11 +56,8 @@ func ofMedianLatency(run, subject, baseline string) promiseSource {
 func ofTurns(run, subject, baseline string, figure func(Turn) float64) promiseSource {
 	return func(r *Report) (measurement, bool) {
 		for i := range r.Runs {
-			if r.Runs[i].Name != run {
-				continue
-			}
 			s, base := r.Runs[i].subject(subject), r.Runs[i].subject(baseline)
-			if s == nil || base == nil {
+			if r.Runs[i].Name != run || s == nil || base == nil {
 				continue
 			}
 			ratios := turnRatios(s.Turns, base.Turns, figure)

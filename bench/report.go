@@ -175,17 +175,15 @@ func (s *SubjectReport) summarize() {
 	}
 }
 
-func (r *Run) addRatios(baseline string, targets map[string]float64) {
-	for _, base := range r.Subjects {
-		if base.Name != baseline || baseline == "" {
-			continue
-		}
-		for _, s := range r.Subjects {
-			if s.Name != baseline {
-				ratio := ratioOf(s, base)
-				ratio.Target = targets[s.Name]
-				r.Ratios = append(r.Ratios, ratio)
-			}
+// addRatios compares the other subjects with the baseline, if there is one.
+func (r *Run) addRatios(baseline string) {
+	base := r.subject(baseline)
+	if baseline == "" || base == nil {
+		return
+	}
+	for _, s := range r.Subjects {
+		if s.Name != baseline {
+			r.Ratios = append(r.Ratios, ratioOf(s, *base))
 		}
 	}
 }

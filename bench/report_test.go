@@ -31,7 +31,12 @@ func reportOf(rates map[string][]float64) *Report {
 		s.summarize()
 		run.Subjects = append(run.Subjects, s)
 	}
-	run.addRatios("plain", map[string]float64{"linearizable": 0.5})
+	run.addRatios("plain")
+	for i := range run.Ratios {
+		if run.Ratios[i].Subject == "linearizable" {
+			run.Ratios[i].Target = 0.5
+		}
+	}
 	r.Runs = append(r.Runs, run)
 	return r
 }

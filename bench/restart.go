@@ -101,9 +101,7 @@ func (b *restarting) stop() error {
 
 // start starts node number i (from 1); args are added to its own.
 func (b *restarting) start(ctx context.Context, i int, args ...string) (*child, error) {
-	cfg := b.host.localConfig(1, b.dir)
-	cfg.Args = slices.Concat(cfg.Args, args)
-	return startNode(ctx, cfg, i, b.seed)
+	return b.host.startNode(ctx, b.dir, i, 1, b.seed, slices.Concat(b.host.ServerArgs, args))
 }
 
 // fill starts the node and stores the packages.
@@ -129,8 +127,8 @@ type restartWay struct {
 	name string
 	end  func() error
 	// most is the promised median time until the node is ready, and mostServes the promised longest
-	// time until it serves. 0 means no promise.
-	most, mostServes float64
+	// time until it serves. Either may be nil.
+	most, mostServes *float64
 	// rebuilds: the next start rebuilds the state.
 	rebuilds bool
 
@@ -140,9 +138,9 @@ type restartWay struct {
 // restarts stops and starts the node in turns, in each way.
 func (b *restarting) restarts(ctx context.Context) error {
 	ways := []*restartWay{
-		{name: "a stop", end: func() error { return b.node.stop() }, most: readyPromise, mostServes: readyPromise},
-		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: readyPromise},
-		{name: "a loss of power", end: b.losePower, most: readyPromise, rebuilds: true},
+		{name: "a stop", end: func() error { return b.node.stop() }, most: promised(readyPromise), mostServes: promised(readyPromise)},
+		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: promised(readyPromise)},
+		{name: "a loss of power", end: b.losePower, most: promised(readyPromise), rebuilds: true},
 	}
 	for range b.options.Turns {
 		for _, way := range ways {
@@ -154,16 +152,8 @@ func (b *restarting) restarts(ctx context.Context) error {
 	b.median(Figure{Name: "stop", Unit: "s"}, ways[0].stops)
 	for _, way := range ways {
 		b.median(Figure{Name: "listens after " + way.name, Unit: "s"}, way.listens)
-		ready := Figure{Name: "ready after " + way.name, Unit: "s"}
-		if way.most > 0 {
-			ready.Most = promised(way.most)
-		}
-		b.median(ready, way.ready)
-		serves := Figure{Name: "serves after " + way.name + ", slowest", Value: spreadOf(way.serves).Max, Unit: "s"}
-		if way.mostServes > 0 {
-			serves.Most = promised(way.mostServes)
-		}
-		b.figure(serves)
+		b.median(Figure{Name: "ready after " + way.name, Unit: "s", Most: way.most}, way.ready)
+		b.figure(Figure{Name: "serves after " + way.name + ", slowest", Value: spreadOf(way.serves).Max, Unit: "s", Most: way.mostServes})
 	}
 	return nil
 }
@@ -189,10 +179,8 @@ func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 		return err
 	}
 	way.ready = append(way.ready, time.Since(began).Seconds())
-	c := newConnection(b.node.ready.HTTPAddr, b.host.opTimeout())
-	defer c.close()
 	last := b.options.Packages - 1
-	body, err := c.call(ctx, fasthttp.MethodGet, b.docs.path(last), nil)
+	body, err := send(ctx, b.node.ready.HTTPAddr, b.host.opTimeout(), fasthttp.MethodGet, b.docs.path(last), nil)
 	if err != nil {
 		return err
 	}

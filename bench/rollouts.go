@@ -51,7 +51,7 @@ func (r *rollouts) during(ctx context.Context, fn func() error) error {
 
 // roll changes deployments until ctx ends.
 func (r *rollouts) roll(ctx context.Context) error {
-	c := newConnection(r.local.Addrs()[0], r.host.opTimeout())
+	c := r.connect()
 	defer c.close()
 	began, first := time.Now(), r.made
 	for {
@@ -90,12 +90,10 @@ func (r *rollouts) rolledOut(ctx context.Context) func(c *connection) (bool, str
 				return false, fmt.Sprintf("%s is %s, generation %d of %d", d.Key, d.Condition, d.ObservedGeneration, d.Generation), nil
 			}
 		}
-		var wrong *WrongAnswerError
-		if err := r.compare(ctx); errors.As(err, &wrong) {
+		err := r.compare(ctx)
+		if _, ok := errors.AsType[*WrongAnswerError](err); ok {
 			return false, err.Error(), nil // Old units are still being removed.
-		} else if err != nil {
-			return false, "", err
 		}
-		return true, "", nil
+		return err == nil, "", err
 	}
 }

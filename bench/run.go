@@ -16,9 +16,6 @@ type Plan struct {
 	Subjects []*Subject
 	// Baseline is the subject that the others are compared with; empty: none.
 	Baseline string
-	// Targets are the minimum ratios for subjects. They are shown but not enforced, because a
-	// machine's speed says nothing about a change.
-	Targets map[string]float64
 	// Settings are shown in the report.
 	Settings map[string]string
 	// AllowedErrors is how many operations of a turn may fail. Wrong answers
@@ -46,7 +43,7 @@ func (p Plan) Run(ctx context.Context) (Run, error) {
 	for _, r := range recorders {
 		run.Subjects = append(run.Subjects, r.report())
 	}
-	run.addRatios(p.Baseline, p.Targets)
+	run.addRatios(p.Baseline)
 	if err != nil {
 		return run, fmt.Errorf("run %s: %w", p.Name, err)
 	}

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -50,13 +49,13 @@ func (o salesOptions) measure(ctx context.Context, x *experiment) error {
 	b, err := x.startOrchestration(ctx, o.whole)
 	links, addrs := make([]link, o.whole.Clusters), make([]string, o.whole.Clusters)
 	for i := 0; err == nil && i < len(links); i++ {
-		addrs[i], err = x.startLink(ctx, b.local.Addrs()[0], &links[i])
+		addrs[i], err = x.startLink(ctx, b.addr(), &links[i])
 	}
 	if err == nil {
 		err = b.startAgentsAt(ctx, addrs)
 	}
 	if err == nil {
-		err = cmp.Or(b.applyShops(1, `{}`)(ctx), b.awaitShops(ctx, 1, len(links)))
+		err = b.runShops(ctx)
 	}
 	if err == nil {
 		err = o.sell(ctx, b, 0, o.year)
@@ -97,10 +96,8 @@ func (o salesOptions) sell(ctx context.Context, b *orchestration, from, to int) 
 }
 
 func (o salesOptions) importAt(ctx context.Context, b *orchestration, site string, lines []byte) error {
-	c := newConnection(b.local.Addrs()[0], o.whole.Limit)
-	defer c.close()
 	var result model.ImportResult
-	answer, err := c.call(ctx, fasthttp.MethodPost, firstShopPath+"/import?cluster="+site, lines)
+	answer, err := send(ctx, b.addr(), o.whole.Limit, fasthttp.MethodPost, firstShopPath+"/import?cluster="+site, lines)
 	if err == nil {
 		err = json.Unmarshal(answer, &result)
 	}
@@ -132,16 +129,10 @@ func (o salesOptions) backUp(ctx context.Context, b *orchestration, links []link
 	traffic()
 	began, sites := time.Now(), float64(len(links))
 	cpu, err := b.cpuDuring(func() error {
-		const fields = `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h","before_change":true}`
-		if err := b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, version, fields)); err != nil {
+		if err := b.applyBackups(ctx, version, `,"before_change":true`); err != nil {
 			return err
 		}
-		return b.until(ctx, "all sites have "+what, 250*time.Millisecond, func(c *connection) (bool, string, error) {
-			var all []model.ObjectBackup
-			err := c.getJSON(ctx, firstShopPath+"/backups", &all)
-			done := len(slices.DeleteFunc(all, func(b model.ObjectBackup) bool { return b.Objects != objects }))
-			return done >= len(links), countText(done, "site"), err
-		})
+		return b.awaitBackups(ctx, "all sites have "+what, 250*time.Millisecond, func(backup model.ObjectBackup) bool { return backup.Objects == objects })
 	})
 	b.figure(Figure{Name: "time for all sites, " + what, Value: time.Since(began).Seconds(), Unit: "s"})
 	b.figure(Figure{Name: "leader CPU for a site, " + what, Value: cpu / sites, Unit: "s"})

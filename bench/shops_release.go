@@ -85,9 +85,7 @@ func persistentPackage(name string, keys []string, imageTag int, settings string
 
 // post sends a request to the first node.
 func (b *orchestration) post(ctx context.Context, path string, body []byte) error {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
-	defer c.close()
-	_, err := c.call(ctx, fasthttp.MethodPost, path, body)
+	_, err := send(ctx, b.addr(), b.host.opTimeout(), fasthttp.MethodPost, path, body)
 	return err
 }
 
@@ -136,12 +134,37 @@ func (b *orchestration) awaitShops(ctx context.Context, revision uint64, sites i
 	return nil
 }
 
+// runShops makes the first release, and waits until it runs at every site.
+func (b *orchestration) runShops(ctx context.Context) error {
+	if err := b.applyShops(1, `{}`)(ctx); err != nil {
+		return err
+	}
+	return b.awaitShops(ctx, 1, b.options.Clusters)
+}
+
+// applyBackups gives the first class of the shops an image and backups. more holds further members of "backup", each
+// after a comma.
+func (b *orchestration) applyBackups(ctx context.Context, imageTag int, more string) error {
+	fields := `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h"` + more + `}`
+	return b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, imageTag, fields))
+}
+
+// awaitBackups waits until the first class of the shops has as many backups of the wanted kind as there are sites.
+func (b *orchestration) awaitBackups(ctx context.Context, what string, every time.Duration, isWanted func(model.ObjectBackup) bool) error {
+	return b.until(ctx, what, every, func(c *connection) (bool, string, error) {
+		var all []model.ObjectBackup
+		err := c.getJSON(ctx, firstShopPath+"/backups", &all)
+		done := len(slices.DeleteFunc(all, func(backup model.ObjectBackup) bool { return !isWanted(backup) }))
+		return done >= b.options.Clusters, countText(done, "site"), err
+	})
+}
+
 // countEvents returns the number of recorded events with one of the reasons. It prints the first few of each
 // reason, because the node is gone when the report is read.
 func (b *orchestration) countEvents(ctx context.Context, reasons ...string) (count float64, _ error) {
 	for _, reason := range reasons {
 		var events []model.Event
-		if err := get(ctx, b.local.Addrs()[0], b.host.opTimeout(), "/api/v1/events?limit=1000&reason="+reason, &events); err != nil {
+		if err := get(ctx, b.addr(), b.host.opTimeout(), "/api/v1/events?limit=1000&reason="+reason, &events); err != nil {
 			return 0, err
 		}
 		count += float64(len(events))

@@ -101,7 +101,7 @@ func (o starvedOptions) measure(ctx context.Context, x *experiment) error {
 // deployMovable creates a deployment with failover for each class of the shops. Each may use two sites, but
 // not the last one.
 func (b *orchestration) deployMovable(ctx context.Context) error {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
+	c := b.connect()
 	defer c.close()
 	for i := range b.options.Deployments {
 		one, _ := b.farm.cluster(i % (b.options.Clusters - 2))
@@ -115,7 +115,7 @@ func (b *orchestration) deployMovable(ctx context.Context) error {
 
 // lagDuring returns the rate of the leader's lag in a period, as Prometheus would compute it.
 func (b *orchestration) lagDuring(ctx context.Context, period time.Duration) (float64, error) {
-	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
+	c := b.connect()
 	defer c.close()
 	var lag [2]float64
 	began := time.Now()

@@ -157,11 +157,7 @@ func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err
 
 // add adds a workload of t to the plan. If name is empty, the workload's own name is used.
 func (p *Plan) add(ctx context.Context, t target, consistency, name string) error {
-	w, err := t.workload(ctx, consistency)
-	if err != nil {
-		return err
-	}
-	s, err := w.subject(cmp.Or(name, w.name))
+	s, err := t.subject(ctx, consistency, name)
 	if err != nil {
 		return err
 	}
@@ -178,8 +174,6 @@ func madeOf(t target) []*Workload {
 }
 
 // subjectName returns a name that is unique among the workloads of one run.
-func (w *Workload) subjectName() string { return subjectName(w.Name, w.Consistency) }
-
 func subjectName(workload, consistency string) string {
 	if consistency == "" {
 		return workload

@@ -120,11 +120,9 @@ type suite struct {
 }
 
 func (s *suite) all(ctx context.Context) error {
-	var chosen []suiteStep
-	for _, step := range suiteSteps() {
-		if len(s.options.Only) == 0 || slices.Contains(s.options.Only, step.name) {
-			chosen = append(chosen, step)
-		}
+	chosen := suiteSteps()
+	if len(s.options.Only) > 0 {
+		chosen = slices.DeleteFunc(chosen, func(step suiteStep) bool { return !slices.Contains(s.options.Only, step.name) })
 	}
 	began := time.Now()
 	var errs []error

@@ -178,53 +178,33 @@ func (p *pair) puts(ctx context.Context, clients int) (err error) {
 	return p.compare(ctx, "put", clients, EtcdName, subjects...)
 }
 
-// suiteGets compares reads with etcd, and the reads of a single node also with the plain server.
+// suiteGets compares linearizable reads with etcd: spread over all nodes, at the leader, and at the
+// followers. The reads of a single node are also compared with the plain server.
 func suiteGets(ctx context.Context, s *suite) error {
 	return s.withPairs(ctx, "get", func(p *pair) error {
-		if p.nodes == 1 {
-			return p.getsOfOne(ctx)
+		strong, err := NewGet(p.docs, linearizable)
+		if err != nil {
+			return err
 		}
-		return p.getsOfMany(ctx)
+		etcdGet, err := NewEtcdGet(p.etcdDocs, linearizable)
+		if err != nil {
+			return err
+		}
+		etcd := etcdGet.Subject(EtcdName, p.etcd.Addrs(), p.host.opTimeout(), p.etcd.Processes())
+		if p.nodes == 1 {
+			return p.getsOfOne(ctx, strong, etcd)
+		}
+		subjects, err := p.vias(ctx, strong, viaAll, viaLeader, viaFollower)
+		if err != nil {
+			return err
+		}
+		return p.compare(ctx, "get", manyClients, EtcdName, append(subjects, etcd)...)
 	})
 }
 
-// getsOfMany measures linearizable reads at the leader, at the followers, and
-// spread over all.
-func (p *pair) getsOfMany(ctx context.Context) error {
-	w, err := NewGet(p.docs, linearizable)
-	if err != nil {
-		return err
-	}
-	etcdGet, err := NewEtcdGet(p.etcdDocs, linearizable)
-	if err != nil {
-		return err
-	}
-	subjects, err := p.vias(ctx, w, viaAll, viaLeader, viaFollower)
-	if err != nil {
-		return err
-	}
-	etcd, err := p.ofEtcd(ctx, etcdGet, viaAll)
-	if err != nil {
-		return err
-	}
-	return p.compare(ctx, "get", manyClients, EtcdName, append(subjects, etcd)...)
-}
-
 // getsOfOne measures the reads of a single node.
-func (p *pair) getsOfOne(ctx context.Context) error {
-	strong, err := NewGet(p.docs, linearizable)
-	if err != nil {
-		return err
-	}
+func (p *pair) getsOfOne(ctx context.Context, strong *Workload, etcd *Subject) error {
 	weak, err := NewGet(p.docs, stale)
-	if err != nil {
-		return err
-	}
-	etcdGet, err := NewEtcdGet(p.etcdDocs, linearizable)
-	if err != nil {
-		return err
-	}
-	etcd, err := p.ofEtcd(ctx, etcdGet, viaAll)
 	if err != nil {
 		return err
 	}

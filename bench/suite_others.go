@@ -24,15 +24,12 @@ func sampleMachine() machineSample {
 	if errors.Join(hostErr, selfErr) != nil {
 		return machineSample{}
 	}
-	s := machineSample{known: true}
-	var err error
-	if s.busy, s.all, err = parseHostStat(host); err != nil {
+	busy, all, hostErr := parseHostStat(host)
+	own, selfErr := parseOwnTicks(self)
+	if errors.Join(hostErr, selfErr) != nil {
 		return machineSample{}
 	}
-	if s.own, err = parseOwnTicks(self); err != nil {
-		return machineSample{}
-	}
-	return s
+	return machineSample{busy: busy, all: all, own: own, known: true}
 }
 
 // parseHostStat parses the first line of /proc/stat: the total processor time spent in user code

@@ -5,12 +5,36 @@ import "time"
 // suiteSteps returns the steps in the order of measuring. Steps that depend most on a quiet machine
 // and an empty disk come first.
 func suiteSteps() []suiteStep {
-	lists, puts := splitScale(suiteScale())
+	// The experiments keep the promised sizes, but have fewer turns and shorter rests than when run alone.
+	scale := DefaultScaleOptions()
+	scale.Lists.Duration, scale.Puts.Duration = 1500*time.Millisecond, 2*time.Second
+	lists, puts := splitScale(scale)
 	smokeLists, smokePuts := splitScale(SmokeScaleOptions())
-	smokeRestart := SmokeRestartOptions()
-	smokeRestart.NoJoin = true
-	reads, smokeReads, smokeWatch, smokeIdle := DefaultReadsOptions(), SmokeReadsOptions(), SmokeWatchOptions(), SmokeIdleOptions()
-	reads.etcd, smokeReads.etcd, smokeWatch.etcd, smokeIdle.etcd = true, true, true, true
+
+	reads, smokeReads := DefaultReadsOptions(), SmokeReadsOptions()
+	reads.etcd, smokeReads.etcd = true, true
+
+	memory := DefaultMemoryOptions()
+	memory.Rest, memory.Reads.Duration = 2*time.Second, 3*time.Second
+
+	watch, smokeWatch := DefaultWatchOptions(), SmokeWatchOptions()
+	watch.etcd, smokeWatch.etcd = true, true
+	// etcd's watchers fall behind by a quarter of a minute.
+	watch.Puts.Duration, watch.Limit = 3*time.Second, 2*time.Minute
+
+	failover := DefaultFailoverOptions()
+	failover.Kills, failover.Stops = 5, 5
+
+	restart, smokeRestart := DefaultRestartOptions(), SmokeRestartOptions()
+	restart.NoJoin, smokeRestart.NoJoin = true, true
+
+	idle, smokeIdle := DefaultIdleOptions(), SmokeIdleOptions()
+	idle.etcd, smokeIdle.etcd = true, true
+	idle.Settle, idle.Quiet = 3*time.Second, 12*time.Second
+
+	snapshot := DefaultSnapshotOptions()
+	snapshot.Turns, snapshot.Puts.Duration = 2, 2*time.Second
+
 	return []suiteStep{
 		{name: "put", seconds: 110, smokeSeconds: 12, run: suitePuts},
 		{name: "get", seconds: 55, smokeSeconds: 8, run: suiteGets},
@@ -18,12 +42,12 @@ func suiteSteps() []suiteStep {
 		experimentStep("mixed", 90, 10, DefaultMixedOptions(), SmokeMixedOptions()),
 		experimentStep("tokens", 30, 3, DefaultTokensOptions(), SmokeTokensOptions()),
 		experimentStep("list", 45, 4, lists, smokeLists),
-		experimentStep("memory", 30, 3, suiteMemory(), SmokeMemoryOptions()),
-		experimentStep("watch", 105, 8, suiteWatch(), smokeWatch),
-		experimentStep("failover", 45, 7, suiteFailover(), SmokeFailoverOptions()),
-		experimentStep("restart", 45, 5, suiteRestart(), smokeRestart),
-		experimentStep("idle", 22, 5, suiteIdle(), smokeIdle),
-		experimentStep("snapshot", 25, 4, suiteSnapshot(), SmokeSnapshotOptions()),
+		experimentStep("memory", 30, 3, memory, SmokeMemoryOptions()),
+		experimentStep("watch", 105, 8, watch, smokeWatch),
+		experimentStep("failover", 45, 7, failover, SmokeFailoverOptions()),
+		experimentStep("restart", 45, 5, restart, smokeRestart),
+		experimentStep("idle", 22, 5, idle, smokeIdle),
+		experimentStep("snapshot", 25, 4, snapshot, SmokeSnapshotOptions()),
 		experimentStep("deploy", 15, 4, DefaultDeployOptions(), SmokeDeployOptions()),
 		experimentStep("fleet", 150, 5, suiteFleet(), smokeFleet()),
 		experimentStep("platform", 70, 4, suitePlatform(), smokePlatform()),
@@ -44,55 +68,9 @@ func suiteSteps() []suiteStep {
 	}
 }
 
-// The following are the experiments shortened for the suite. They keep the promised sizes, but have
-// fewer turns and shorter rests than when run alone.
-
-func suiteScale() ScaleOptions {
-	o := DefaultScaleOptions()
-	o.Lists.Duration, o.Puts.Duration = 1500*time.Millisecond, 2*time.Second
-	return o
-}
-
 // splitScale splits the experiment into two steps.
 func splitScale(o ScaleOptions) (lists, puts ScaleOptions) {
 	lists, puts = o, o
 	lists.Huge, puts.Large, puts.etcd = 0, 0, true
 	return lists, puts
-}
-
-func suiteMemory() MemoryOptions {
-	o := DefaultMemoryOptions()
-	o.Rest, o.Reads.Duration = 2*time.Second, 3*time.Second
-	return o
-}
-
-func suiteWatch() WatchOptions {
-	o := DefaultWatchOptions()
-	// etcd's watchers fall behind by a quarter of a minute.
-	o.Puts.Duration, o.Limit, o.etcd = 3*time.Second, 2*time.Minute, true
-	return o
-}
-
-func suiteFailover() FailoverOptions {
-	o := DefaultFailoverOptions()
-	o.Kills, o.Stops = 5, 5
-	return o
-}
-
-func suiteRestart() RestartOptions {
-	o := DefaultRestartOptions()
-	o.NoJoin = true
-	return o
-}
-
-func suiteIdle() IdleOptions {
-	o := DefaultIdleOptions()
-	o.Settle, o.Quiet, o.etcd = 3*time.Second, 12*time.Second, true
-	return o
-}
-
-func suiteSnapshot() SnapshotOptions {
-	o := DefaultSnapshotOptions()
-	o.Turns, o.Puts.Duration = 2, 2*time.Second
-	return o
 }

@@ -45,7 +45,7 @@ const smokeText = "all of it in small, to see that it works; the figures mean no
 
 // String describes the machine in a line.
 func (m Machine) String() string {
-	parts := []string{fmt.Sprintf("%d × %s", m.CPUs, orUnknown(m.CPUModel)), m.OS + "/" + m.Arch}
+	parts := []string{fmt.Sprintf("%d × %s", m.CPUs, cmp.Or(m.CPUModel, "unknown processor")), m.OS + "/" + m.Arch}
 	if m.MemoryBytes > 0 {
 		parts = append(parts, fmt.Sprintf("%.1f GiB", float64(m.MemoryBytes)/(1<<30)))
 	}
@@ -55,16 +55,9 @@ func (m Machine) String() string {
 	return strings.Join(append(parts, m.Go), ", ")
 }
 
-func orUnknown(text string) string {
-	return cmp.Or(text, "unknown processor")
-}
-
 func (r *Run) writeTable(out io.Writer) {
-	turns := countText(r.Turns, "turn")
-	if r.TurnSeconds > 0 {
-		turns += " of " + seconds(r.TurnSeconds).String()
-	}
-	fmt.Fprintf(out, "%s: %s%s\n", r.Name, turns, settingsText(r.Settings))
+	head := append([]string{r.turnsText()}, r.settingsTexts()...)
+	fmt.Fprintf(out, "%s: %s\n", r.Name, strings.Join(head, ", "))
 	r.writeSubjects(out)
 	for _, ratio := range r.Ratios {
 		fmt.Fprintf(out, "  %s\n", ratio)
@@ -83,11 +76,7 @@ func (r *Run) writeSubjects(out io.Writer) {
 	fmt.Fprintln(columns, "\tops/s\tmin\tmax\tp50\tp90\tp99\tp99.9\tmax\terrors\tserver CPU/op\tclient CPU/op\tallocs/op\tanonymous\tresident\t")
 	for i := range r.Subjects {
 		s := &r.Subjects[i]
-		fmt.Fprintf(columns, "%s\t%.0f\t%.0f\t%.0f\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\t\n", s.Name,
-			s.OpsPerSecond.Median, s.OpsPerSecond.Min, s.OpsPerSecond.Max,
-			microText(s.Latency.P50), microText(s.Latency.P90), microText(s.Latency.P99), microText(s.Latency.P999), microText(s.Latency.Max),
-			s.errorCount(), microText(s.ServerCPUMicros), microText(s.ClientCPUMicros),
-			allocsText(s.ServerAllocsPerOp), memoryText(s.AnonymousBytes), memoryText(s.ResidentBytes))
+		fmt.Fprintf(columns, "%s\t%.0f\t%.0f\t%.0f\t%s\t\n", s.Name, s.OpsPerSecond.Median, s.OpsPerSecond.Min, s.OpsPerSecond.Max, strings.Join(s.costCells(), "\t"))
 	}
 	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }
@@ -124,15 +113,24 @@ func verdict(met bool) string {
 	return "MISSED"
 }
 
-// settingsText lists the settings of a run in the order of their names.
-func settingsText(settings map[string]string) string {
-	var text strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		if value := settings[name]; value != "" {
-			fmt.Fprintf(&text, ", %s %s", strings.ReplaceAll(name, "_", " "), value)
+// turnsText says how many turns the run had, and how long each took.
+func (r *Run) turnsText() string {
+	text := countText(r.Turns, "turn")
+	if r.TurnSeconds > 0 {
+		text += " of " + seconds(r.TurnSeconds).String()
+	}
+	return text
+}
+
+// settingsTexts lists the settings of the run in the order of their names.
+func (r *Run) settingsTexts() []string {
+	var texts []string
+	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+		if value := r.Settings[name]; value != "" {
+			texts = append(texts, strings.ReplaceAll(name, "_", " ")+" "+value)
 		}
 	}
-	return text.String()
+	return texts
 }
 
 // String is the ratio in a line, with its target when it has one.
@@ -141,22 +139,24 @@ func (r Ratio) String() string {
 	if r.ServerCPU > 0 {
 		text += fmt.Sprintf(", at %.2f × its server CPU/op", r.ServerCPU)
 	}
-	switch {
-	case r.Target == 0:
-	case r.Median >= r.Target:
-		text += fmt.Sprintf(", target %.2f: met", r.Target)
-	default:
-		text += fmt.Sprintf(", target %.2f: MISSED", r.Target)
+	if r.Target != 0 {
+		text += fmt.Sprintf(", target %.2f: %s", r.Target, verdict(r.Median >= r.Target))
 	}
 	return text
 }
 
-func (s *SubjectReport) errorCount() uint64 {
-	var n uint64
+// costCells returns the columns of a subject that follow its throughput.
+func (s *SubjectReport) costCells() []string {
+	var failed uint64
 	for _, t := range s.Turns {
-		n += t.Errors + t.WrongAnswers
+		failed += t.Errors + t.WrongAnswers
 	}
-	return n
+	return []string{
+		microText(s.Latency.P50), microText(s.Latency.P90), microText(s.Latency.P99), microText(s.Latency.P999), microText(s.Latency.Max),
+		strconv.FormatUint(failed, 10),
+		microText(s.ServerCPUMicros), microText(s.ClientCPUMicros),
+		allocsText(s.ServerAllocsPerOp), memoryText(s.AnonymousBytes), memoryText(s.ResidentBytes),
+	}
 }
 
 // microText formats a time given in microseconds, with three digits.

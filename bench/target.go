@@ -21,17 +21,49 @@ var Others = []string{PlainName, EtcdName, FsyncName}
 
 // target is something that holds the documents of a run.
 type target interface {
-	// workload returns the run's workload for a consistency, ready to run.
-	workload(ctx context.Context, consistency string) (loadable, error)
+	// subject returns the run's workload for a consistency, ready to run. If name is empty, the
+	// subject gets the name of the workload.
+	subject(ctx context.Context, consistency, name string) (*Subject, error)
 	// close removes what was stored, unless the target ends with the run.
 	close(ctx context.Context) error
 }
 
-// loadable is a workload of one target.
-type loadable struct {
-	// name distinguishes it from other workloads of the same target.
-	name    string
-	subject func(name string) (*Subject, error)
+// servers is what the targets with servers have in common.
+type servers struct {
+	host      *Host
+	options   Options
+	addrs     []string
+	processes []Process
+	// local is nil if the servers were already running.
+	local *Local
+	// remove deletes the documents. It is nil if there are none.
+	remove func(ctx context.Context) error
+}
+
+// own uses servers that were started for the run.
+func (s *servers) own(local *Local) {
+	s.local, s.addrs, s.processes = local, local.Addrs(), local.Processes()
+}
+
+// reach uses the running servers that the options name. Their resource usage comes from their metrics.
+func (s *servers) reach(token string) error {
+	addrs, err := ParseServers(s.options.Servers)
+	s.addrs = withToken(token, addrs)
+	for _, addr := range s.addrs {
+		name, _ := withoutToken(addr)
+		s.processes = append(s.processes, Process{Name: name, MetricsAddr: addr})
+	}
+	return err
+}
+
+func (s *servers) close(ctx context.Context) error {
+	switch {
+	case s.local != nil:
+		return s.local.Close()
+	case s.options.Keep || s.remove == nil:
+		return nil
+	}
+	return s.remove(context.WithoutCancel(ctx))
 }
 
 // openTarget starts or connects to a target and stores the documents. workloads belong to the
@@ -56,27 +88,22 @@ func (h *Host) openTarget(ctx context.Context, o Options, name, dir string, work
 
 // httpTarget is a control plane, or a server that responds like one.
 type httpTarget struct {
-	host      *Host
-	options   Options
-	addrs     []string
-	processes []Process
-	docs      *Documents
-	// stop stops what was started for the run. It is nil if nothing was started.
-	stop func() error
+	servers
+	docs *Documents
 	// made holds the workloads created so far. fixed, if set, holds the workloads of another target
 	// whose responses this one serves.
 	made, fixed []*Workload
 }
 
 func (h *Host) openOprc(ctx context.Context, o Options, dir string) (target, error) {
-	t := &httpTarget{host: h, options: o}
+	t := &httpTarget{servers: servers{host: h, options: o}}
 	if o.Local > 0 {
 		local, err := h.startLocal(ctx, o.Local, dir)
 		if err != nil {
 			return nil, err
 		}
-		t.addrs, t.processes, t.stop = local.Addrs(), local.Processes(), local.Close
-	} else if err := t.reach(o.Servers); err != nil {
+		t.own(local)
+	} else if err := t.reach(h.Token); err != nil {
 		return nil, err
 	}
 	return t.fill(ctx)
@@ -85,10 +112,10 @@ func (h *Host) openOprc(ctx context.Context, o Options, dir string) (target, err
 // openPlain starts a plain server with the responses of the workloads, if they can be known in
 // advance.
 func (h *Host) openPlain(ctx context.Context, o Options, dir string, workloads []*Workload) (target, error) {
-	t := &httpTarget{host: h, options: o}
+	t := &httpTarget{servers: servers{host: h, options: o}}
 	t.options.Via = Vias[0]
 	if o.Target == PlainName && o.Local == 0 {
-		if err := t.reach(o.Servers); err != nil {
+		if err := t.reach(h.Token); err != nil {
 			return nil, err
 		}
 		return t.fill(ctx)
@@ -100,36 +127,18 @@ func (h *Host) openPlain(ctx context.Context, o Options, dir string, workloads [
 	if err != nil {
 		return nil, err
 	}
-	t.addrs, t.processes, t.stop = plain.Addrs(), plain.Processes(), plain.Close
+	t.own(plain)
 	if t.fixed != nil {
 		return t, nil
 	}
 	return t.fill(ctx)
 }
 
-// reach uses servers that are already running. Their resource usage comes from their metrics.
-func (t *httpTarget) reach(servers []string) (err error) {
-	if t.addrs, err = ParseServers(servers); err == nil {
-		t.addrs = withToken(t.host.Token, t.addrs)
-	}
-	t.processes = remoteProcesses(t.addrs)
-	return err
-}
-
-func remoteProcesses(addrs []string) []Process {
-	processes := make([]Process, len(addrs))
-	for i, addr := range addrs {
-		name, _ := withoutToken(addr)
-		processes[i] = Process{Name: name, MetricsAddr: addr}
-	}
-	return processes
-}
-
 // fill stores the documents.
 func (t *httpTarget) fill(ctx context.Context) (target, error) {
 	docs, err := NewDocuments(t.addrs, newPrefix(), t.options.Documents, t.options.DocumentBytes, t.host.opTimeout())
 	if err == nil {
-		t.docs = docs
+		t.docs, t.remove = docs, docs.Remove
 		t.host.progress("storing %d documents of %d bytes", t.options.Documents, t.options.DocumentBytes)
 		err = docs.Store(ctx)
 	}
@@ -139,31 +148,20 @@ func (t *httpTarget) fill(ctx context.Context) (target, error) {
 	return t, nil
 }
 
-func (t *httpTarget) close(ctx context.Context) error {
-	switch {
-	case t.stop != nil:
-		return t.stop()
-	case t.options.Keep || t.docs == nil:
-		return nil
-	}
-	return t.docs.Remove(context.WithoutCancel(ctx))
-}
-
-func (t *httpTarget) workload(ctx context.Context, consistency string) (loadable, error) {
+func (t *httpTarget) subject(ctx context.Context, consistency, name string) (*Subject, error) {
 	via, err := Route(ctx, t.addrs, t.options.Via, t.host.opTimeout())
 	if err != nil {
-		return loadable{}, err
+		return nil, err
 	}
-	w := (*Workload)(nil)
+	var w *Workload
 	if t.fixed != nil {
 		w = t.fixed[0]
 	} else if w, err = t.options.workload(ctx, t.docs, consistency); err != nil {
-		return loadable{}, err
+		return nil, err
 	}
 	t.made = append(t.made, w)
-	return loadable{name: w.subjectName(), subject: func(name string) (*Subject, error) {
-		return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
-	}}, nil
+	name = cmp.Or(name, subjectName(w.Name, w.Consistency))
+	return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
 }
 
 // fsyncTarget is a disk.
@@ -186,8 +184,8 @@ func openFsync(o Options, dir string) (target, error) {
 	return &fsyncTarget{log: log}, nil
 }
 
-func (t *fsyncTarget) workload(context.Context, string) (loadable, error) {
-	return loadable{name: "put", subject: t.log.Subject}, nil
+func (t *fsyncTarget) subject(_ context.Context, _, name string) (*Subject, error) {
+	return t.log.Subject(cmp.Or(name, "put"))
 }
 
 func (t *fsyncTarget) close(context.Context) error { return t.log.Close() }

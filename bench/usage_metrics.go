@@ -38,9 +38,7 @@ func sampleServers(ctx context.Context, processes []Process) usageSample {
 
 // ask adds the metrics of a process to the sample.
 func (s *processSample) ask(ctx context.Context, p Process) {
-	c := newConnection(p.MetricsAddr, metricsTimeout)
-	defer c.close()
-	text, err := c.call(ctx, fasthttp.MethodGet, "/metrics", nil)
+	text, err := send(ctx, p.MetricsAddr, metricsTimeout, fasthttp.MethodGet, "/metrics", nil)
 	if err != nil {
 		return
 	}
@@ -60,15 +58,11 @@ func (s *processSample) ask(ctx context.Context, p Process) {
 
 // metricValue finds a metric without labels in the text format.
 func metricValue(text []byte, name string) (float64, bool) {
-	for len(text) > 0 {
-		var line []byte
-		line, text, _ = bytes.Cut(text, []byte("\n"))
-		value, ok := bytes.CutPrefix(line, []byte(name+" "))
-		if !ok {
-			continue
+	for line := range bytes.Lines(text) {
+		if value, ok := bytes.CutPrefix(line, []byte(name+" ")); ok {
+			v, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)
+			return v, err == nil
 		}
-		v, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)
-		return v, err == nil
 	}
 	return 0, false
 }

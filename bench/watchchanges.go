@@ -36,12 +36,11 @@ type watchChanges struct {
 // newWatchChanges allocates room for most changes. Number 0 is unused, because the initial version
 // does not come from a change.
 func newWatchChanges(docs *bulk, operation string, most int) *watchChanges {
-	c := &watchChanges{
+	return &watchChanges{
 		docs: docs, operation: operation, epoch: time.Now(),
 		doc: make([]int32, most+1), sent: make([]atomic.Int64, most+1), acked: make([]atomic.Int64, most+1),
 		order: make([]atomic.Int32, most+1), newest: make([]int32, len(docs.docs)),
 	}
-	return c
 }
 
 // firstChange is the version of the first change: the one that fill stored is 1.

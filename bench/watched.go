@@ -76,11 +76,11 @@ func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
 // storeObjects gives each class an object. Without one, the leader could never verify the copies, and would go
 // on trying.
 func (b *orchestration) storeObjects(ctx context.Context) error {
-	units, err := b.farm.units(ctx, b.host.opTimeout())
+	units, err := b.farm.units(ctx)
 	if err != nil {
 		return err
 	}
-	return forEach(ctx, []string{b.farm.child.ready.HTTPAddr}, b.host.opTimeout(), len(units), func(c *connection, i int) error {
+	return forEach(ctx, []string{b.farm.addr()}, b.host.opTimeout(), len(units), func(c *connection, i int) error {
 		u := units[i]
 		_, err := c.call(ctx, fasthttp.MethodPut, "/c/"+u.Cluster+"/sim/objects/"+u.Deployment+".Cart/"+u.Cluster, []byte("1"))
 		return err
@@ -89,9 +89,7 @@ func (b *orchestration) storeObjects(ctx context.Context) error {
 
 // cpuDuring returns the processor seconds of the busiest node while do runs, and at least one tick of the clock.
 func (b *orchestration) cpuDuring(do func() error) (float64, error) {
-	before := sampleUsage(b.local.Processes())
-	err := do()
-	_, most := cpuOf(sampleUsage(b.local.Processes()).since(before))
+	_, most, err := cpuSeconds(b.local.Processes(), do)
 	return max(most, 0.01), err
 }
 
@@ -99,12 +97,11 @@ func (b *orchestration) cpuDuring(do func() error) (float64, error) {
 func (b *orchestration) crash(ctx context.Context, key string) (time.Duration, error) {
 	path := deploymentsPath + "/" + key + "/units"
 	var before []model.UnitStatus
-	if err := get(ctx, b.local.Addrs()[0], b.host.opTimeout(), path, &before); err != nil {
+	if err := get(ctx, b.addr(), b.host.opTimeout(), path, &before); err != nil {
 		return 0, err
 	}
-	farm, began := newConnection(b.farm.child.ready.HTTPAddr, b.host.opTimeout()), time.Now()
-	defer farm.close()
-	if _, err := farm.call(ctx, fasthttp.MethodPost, "/c/"+before[0].Cluster+"/sim/units/"+before[0].ID+"/crash", nil); err != nil {
+	began := time.Now()
+	if _, err := send(ctx, b.farm.addr(), b.host.opTimeout(), fasthttp.MethodPost, "/c/"+before[0].Cluster+"/sim/units/"+before[0].ID+"/crash", nil); err != nil {
 		return 0, err
 	}
 	err := b.until(ctx, "a crash is recorded", 10*time.Millisecond, func(c *connection) (bool, string, error) {

@@ -59,12 +59,9 @@ func (p commands) benchCommand() *cobra.Command {
 				if o.Target != bench.OprcName {
 					return cli.Usagef("--target %s: say which to load with --server, or how many to start with --local", o.Target)
 				}
-				o.Servers = strings.Split(p.benchServer(), ",")
+				o.Servers = strings.Split(cmp.Or(p.Getenv("OPRC_SERVER"), cli.DefaultServer), ",")
 			}
-			if err := o.Validate(); err != nil {
-				return cli.Usagef("%v", err)
-			}
-			if err := p.prepareBench(&flags); err != nil {
+			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
 			if o.Local == 0 && o.Target == bench.OprcName {
@@ -119,15 +116,13 @@ func (p commands) benchOutputFlags(cmd *cobra.Command, flags *benchFlags, out st
 	_ = f.MarkHidden("cpuprofile")
 }
 
-// benchServer returns the server to load if none is given.
-func (p commands) benchServer() string {
-	return cmp.Or(p.Getenv("OPRC_SERVER"), cli.DefaultServer)
-}
-
-// prepareBench validates the flags and sets how child processes are started.
-func (p commands) prepareBench(flags *benchFlags) error {
-	if flags.output != cli.OutputTable && flags.output != cli.OutputJSON {
-		return cli.Usagef("--output %q is neither %s nor %s", flags.output, cli.OutputTable, cli.OutputJSON)
+// prepareBench validates the options and the flags, and sets how child processes are started.
+func (p commands) prepareBench(flags *benchFlags, options interface{ Validate() error }) error {
+	if err := options.Validate(); err != nil {
+		return cli.Usagef("%v", err)
+	}
+	if err := checkOutput(flags.output); err != nil {
+		return err
 	}
 	if flags.out != "" {
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(flags.out), 0o755), namedfile.CheckWritable(flags.out)); err != nil {
@@ -187,10 +182,7 @@ It fails if the units in the clusters differ from the recorded units.`,
 				o = bench.SmokeOrchestrateOptions()
 				o.Nodes = chosen.Nodes
 			}
-			if err := o.Validate(); err != nil {
-				return cli.Usagef("%v", err)
-			}
-			if err := p.prepareBench(&flags); err != nil {
+			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
 			report, err := bench.Orchestrate(cmd.Context(), flags.host, o)

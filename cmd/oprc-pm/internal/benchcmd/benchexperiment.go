@@ -23,10 +23,7 @@ func (e benchExperiment[T]) command(p commands) *cobra.Command {
 		Use: e.use, Short: e.short, Long: e.long, Example: e.example,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.Validate(); err != nil {
-				return cli.Usagef("%v", err)
-			}
-			if err := p.prepareBench(&flags); err != nil {
+			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
 			report, err := bench.Perform(cmd.Context(), flags.host, o)

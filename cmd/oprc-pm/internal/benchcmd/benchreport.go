@@ -62,8 +62,8 @@ file with tables and plots, which works offline.`,
   oprc-pm bench report bench/results/latest.json --html latest.html`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if output != cli.OutputTable && output != cli.OutputJSON {
-				return cli.Usagef("--output %q is neither %s nor %s", output, cli.OutputTable, cli.OutputJSON)
+			if err := checkOutput(output); err != nil {
+				return err
 			}
 			report, err := bench.ReadReport(args[0])
 			if err != nil {
@@ -91,8 +91,8 @@ If the turns of A and B overlap, the difference is not significant, and compare 
 		Example: `  oprc-pm bench compare before.json after.json`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(2)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if output != cli.OutputTable && output != cli.OutputJSON {
-				return cli.Usagef("--output %q is neither %s nor %s", output, cli.OutputTable, cli.OutputJSON)
+			if err := checkOutput(output); err != nil {
+				return err
 			}
 			a, err := bench.ReadReport(args[0])
 			if err != nil {
@@ -114,4 +114,11 @@ If the turns of A and B overlap, the difference is not significant, and compare 
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputTable, "table or json")
 	return cmd
+}
+
+func checkOutput(output string) error {
+	if output != cli.OutputTable && output != cli.OutputJSON {
+		return cli.Usagef("--output %q is neither %s nor %s", output, cli.OutputTable, cli.OutputJSON)
+	}
+	return nil
 }

@@ -36,10 +36,7 @@ Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 				o = bench.SmokeSuiteOptions()
 			}
 			o.Only = only
-			if err := o.Validate(); err != nil {
-				return cli.Usagef("%v", err)
-			}
-			if err := p.prepareBench(&flags); err != nil {
+			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
 			report, err := bench.Suite(cmd.Context(), flags.host, o)
