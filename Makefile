@@ -27,7 +27,7 @@ FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
 # Tests that wait more than they compute go first: the others run meanwhile.
-FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench
+FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench ./bench/suite
 # This package comes last. Beside its many processes, a test in real time would get almost no processor time.
 LAST := internal/dev/testproc
 # Given on the command line, instead of all: make test-race PACKAGES='./crm/dispatch ./internal/edge/hub'

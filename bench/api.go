@@ -29,13 +29,13 @@ func (e *statusError) Error() string {
 func refusal(operation string, resp *fasthttp.Response) error {
 	status := resp.StatusCode()
 	if status >= 500 || status == fasthttp.StatusTooManyRequests {
-		return &statusError{operation: operation, status: status, body: excerpt(resp.Body())}
+		return &statusError{operation: operation, status: status, body: Excerpt(resp.Body())}
 	}
-	return wrongf(operation, "status %d: %s", status, excerpt(resp.Body()))
+	return Wrongf(operation, "status %d: %s", status, Excerpt(resp.Body()))
 }
 
-// call sends one unmeasured request and returns the body, which is valid until the next call.
-func (c *connection) call(ctx context.Context, method, uri string, body []byte) ([]byte, error) {
+// Call sends one unmeasured request and returns the body, which is valid until the next call.
+func (c *Connection) Call(ctx context.Context, method, uri string, body []byte) ([]byte, error) {
 	c.req.Reset()
 	c.req.Header.SetMethod(method)
 	c.req.SetRequestURI(uri)
@@ -49,35 +49,35 @@ func (c *connection) call(ctx context.Context, method, uri string, body []byte) 
 		return nil, fmt.Errorf("%s: %w", operation, err)
 	}
 	if status := c.resp.StatusCode(); status < 200 || status > 299 {
-		return nil, &statusError{operation: operation, status: status, body: excerpt(c.resp.Body())}
+		return nil, &statusError{operation: operation, status: status, body: Excerpt(c.resp.Body())}
 	}
 	return c.resp.Body(), nil
 }
 
-// getJSON reads a document outside of measurements. If into is nil, only the status counts.
-func (c *connection) getJSON(ctx context.Context, path string, into any) error {
-	body, err := c.call(ctx, fasthttp.MethodGet, path, nil)
+// GetJSON reads a document outside of measurements. If into is nil, only the status counts.
+func (c *Connection) GetJSON(ctx context.Context, path string, into any) error {
+	body, err := c.Call(ctx, fasthttp.MethodGet, path, nil)
 	if err != nil || into == nil {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return wrongf("GET "+path, "%v", err)
+		return Wrongf("GET "+path, "%v", err)
 	}
 	return nil
 }
 
-// get is getJSON over a connection of its own.
-func get(ctx context.Context, addr string, timeout time.Duration, path string, into any) error {
-	c := newConnection(addr, timeout)
-	defer c.close()
-	return c.getJSON(ctx, path, into)
+// Get is GetJSON over a connection of its own.
+func Get(ctx context.Context, addr string, timeout time.Duration, path string, into any) error {
+	c := NewConnection(addr, timeout)
+	defer c.Close()
+	return c.GetJSON(ctx, path, into)
 }
 
-// send is call over a connection of its own.
-func send(ctx context.Context, addr string, timeout time.Duration, method, uri string, body []byte) ([]byte, error) {
-	c := newConnection(addr, timeout)
-	defer c.close()
-	return c.call(ctx, method, uri, body)
+// Send is Call over a connection of its own.
+func Send(ctx context.Context, addr string, timeout time.Duration, method, uri string, body []byte) ([]byte, error) {
+	c := NewConnection(addr, timeout)
+	defer c.Close()
+	return c.Call(ctx, method, uri, body)
 }
 
 // captureAnswer saves a response with the headers that a handler set. It omits the headers that
@@ -136,15 +136,15 @@ type Member struct {
 // Members asks a server for the members of the control plane.
 func Members(ctx context.Context, addr string, timeout time.Duration) ([]Member, error) {
 	var members []Member
-	if err := get(ctx, addr, timeout, "/api/v1/members", &members); err != nil {
+	if err := Get(ctx, addr, timeout, "/api/v1/members", &members); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
 	return members, nil
 }
 
-// appliedIndex returns the highest index that a member has applied.
-func (h *Host) appliedIndex(ctx context.Context, addr string) (index uint64, err error) {
-	members, err := Members(ctx, addr, h.opTimeout())
+// AppliedIndex returns the highest index that a member has applied.
+func (h *Host) AppliedIndex(ctx context.Context, addr string) (index uint64, err error) {
+	members, err := Members(ctx, addr, h.Timeout())
 	for _, m := range members {
 		index = max(index, m.AppliedIndex)
 	}

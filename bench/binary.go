@@ -15,26 +15,28 @@ type BinaryOptions struct{}
 // Validate implements Experiment.
 func (BinaryOptions) Validate() error { return nil }
 
-// binaryPromise is the promised maximum size of the executable, in megabytes.
-const binaryPromise = 60
+// BinaryGoal is the promised maximum size of the executable, in megabytes.
+const BinaryGoal = 60
 
-func (BinaryOptions) describe() Run { return Run{Name: "binary"} }
+// Describe implements Experiment.
+func (BinaryOptions) Describe() Run { return Run{Name: "binary"} }
 
-func (BinaryOptions) measure(_ context.Context, x *experiment) error {
-	info, err := os.Stat(x.host.Executable)
+// Measure implements Experiment.
+func (BinaryOptions) Measure(_ context.Context, x *Trial) error {
+	info, err := os.Stat(x.Host.Executable)
 	if err != nil {
 		return fmt.Errorf("look at the executable: %w", err)
 	}
-	x.figure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB", Most: promised(binaryPromise)})
-	static, why, err := staticallyLinked(x.host.Executable)
+	x.AddFigure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB", Most: Bound(BinaryGoal)})
+	static, why, err := staticallyLinked(x.Host.Executable)
 	if err != nil {
 		return err
 	}
-	f := Figure{Name: "statically linked", Unit: unitYesNo, Least: promised(1), Note: why}
+	f := Figure{Name: "statically linked", Unit: UnitYesNo, Least: Bound(1), Note: why}
 	if static {
 		f.Value = 1
 	}
-	x.figure(f)
+	x.AddFigure(f)
 	return nil
 }
 

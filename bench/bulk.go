@@ -52,7 +52,7 @@ func newBulk(prefix string, count, size int) (*bulk, error) {
 		}
 		at := bytes.Index(t.body, []byte(`"name":"`+t.name+`"`))
 		if at < 0 {
-			return nil, fmt.Errorf("make document: has no name: %s", excerpt(t.body))
+			return nil, fmt.Errorf("make document: has no name: %s", Excerpt(t.body))
 		}
 		b.forms[i] = bulkForm{template: t, number: at + len(`"name":"`) + len(prefix) + 1}
 	}
@@ -89,9 +89,9 @@ func (b *bulk) appendBody(dst []byte, i int, seq uint64) []byte {
 }
 
 // learn reads one package of each form, so that all can be recognized.
-func (b *bulk) learn(ctx context.Context, c *connection) error {
+func (b *bulk) learn(ctx context.Context, c *Connection) error {
 	for i := range min(2, len(b.docs)) {
-		body, err := c.call(ctx, fasthttp.MethodGet, b.path(i), nil)
+		body, err := c.Call(ctx, fasthttp.MethodGet, b.path(i), nil)
 		if err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func (b *bulk) learn(ctx context.Context, c *connection) error {
 		t := &template{name: b.name(i), body: f.body, seq: f.seq}
 		t.body = b.appendBody(nil, i, 0)
 		if err := t.learn(body); err != nil {
-			return wrongf("GET "+b.path(i), "%v", err)
+			return Wrongf("GET "+b.path(i), "%v", err)
 		}
 		f.stored, f.storedSeq = t.stored, t.storedSeq
 	}
@@ -113,19 +113,19 @@ func (b *bulk) recognise(i int, answer []byte) (uint64, error) {
 	f := b.form(i)
 	at := bytes.Index(answer, []byte(member))
 	if at < 0 || len(answer)-at != len(f.stored) {
-		return 0, fmt.Errorf("is not package %s: %s", b.name(i), excerpt(answer))
+		return 0, fmt.Errorf("is not package %s: %s", b.name(i), Excerpt(answer))
 	}
 	got := answer[at:]
 	number := len(member) + len(b.prefix) + 1
 	if n, err := strconv.Atoi(string(got[number : number+bulkWidth])); err != nil || n != i {
-		return 0, fmt.Errorf("is not package %s: %s", b.name(i), excerpt(answer))
+		return 0, fmt.Errorf("is not package %s: %s", b.name(i), Excerpt(answer))
 	}
 	end := number + bulkWidth
 	same := bytes.Equal(got[:number], f.stored[:number]) &&
 		bytes.Equal(got[end:f.storedSeq], f.stored[end:f.storedSeq]) &&
 		bytes.Equal(got[f.storedSeq+sequenceWidth:], f.stored[f.storedSeq+sequenceWidth:])
 	if !same {
-		return 0, fmt.Errorf("package %s is not what was stored: %s", b.name(i), excerpt(answer))
+		return 0, fmt.Errorf("package %s is not what was stored: %s", b.name(i), Excerpt(answer))
 	}
 	return sequenceOf(got[f.storedSeq:])
 }
@@ -135,22 +135,22 @@ func (b *bulk) recognise(i int, answer []byte) (uint64, error) {
 func (b *bulk) check(i int, answer []byte, acked uint32) error {
 	seq, err := b.recognise(i, answer)
 	if err != nil {
-		return wrongf("GET "+b.path(i), "%v", err)
+		return Wrongf("GET "+b.path(i), "%v", err)
 	}
 	if proposed := b.docs[i].proposed.Load(); seq < uint64(acked) || seq > uint64(proposed) {
-		return wrongf("GET "+b.path(i), "holds version %d, but %d was acknowledged before and %d is the newest", seq, acked, proposed)
+		return Wrongf("GET "+b.path(i), "holds version %d, but %d was acknowledged before and %d is the newest", seq, acked, proposed)
 	}
 	return nil
 }
 
 // fill stores the first version of the packages numbered first to end-1.
 func (b *bulk) fill(ctx context.Context, h *Host, addrs []string, first, end int) error {
-	err := forEach(ctx, addrs, h.opTimeout(), end-first, func(c *connection, i int) error { return b.store(ctx, c, first+i) })
+	err := ForEach(ctx, addrs, h.Timeout(), end-first, func(c *Connection, i int) error { return b.store(ctx, c, first+i) })
 	if err != nil {
 		return fmt.Errorf("store packages: %w", err)
 	}
-	c := newConnection(addrs[0], h.opTimeout())
-	defer c.close()
+	c := NewConnection(addrs[0], h.Timeout())
+	defer c.Close()
 	if err := b.learn(ctx, c); err != nil {
 		return fmt.Errorf("read packages: %w", err)
 	}
@@ -158,9 +158,9 @@ func (b *bulk) fill(ctx context.Context, h *Host, addrs []string, first, end int
 }
 
 // store stores the first version of package number i.
-func (b *bulk) store(ctx context.Context, c *connection, i int) error {
+func (b *bulk) store(ctx context.Context, c *Connection, i int) error {
 	b.docs[i].proposed.Store(1)
-	answer, err := c.call(ctx, fasthttp.MethodPut, b.path(i), b.appendBody(nil, i, 1))
+	answer, err := c.Call(ctx, fasthttp.MethodPut, b.path(i), b.appendBody(nil, i, 1))
 	if err != nil {
 		return err
 	}
@@ -185,12 +185,12 @@ func (b *bulk) checkStored(i int, answer []byte) error {
 	rest, ok := bytes.CutPrefix(answer, []byte(id))
 	number := len(b.prefix) + 1
 	if !ok || len(rest) < number+bulkWidth+len(status) || !bytes.HasPrefix(rest, []byte(b.prefix)) {
-		return wrongf("PUT "+b.path(i), "does not say that the package was stored: %s", excerpt(answer))
+		return Wrongf("PUT "+b.path(i), "does not say that the package was stored: %s", Excerpt(answer))
 	}
 	n, err := strconv.Atoi(string(rest[number : number+bulkWidth]))
 	said, ok := bytes.CutPrefix(rest[number+bulkWidth:], []byte(status))
 	if err != nil || n != i || !ok || !bytes.HasPrefix(said, []byte("updated")) && !bytes.HasPrefix(said, []byte("created")) {
-		return wrongf("PUT "+b.path(i), "does not say that the package was stored: %s", excerpt(answer))
+		return Wrongf("PUT "+b.path(i), "does not say that the package was stored: %s", Excerpt(answer))
 	}
 	return nil
 }
@@ -205,12 +205,12 @@ func (b *bulk) verify(ctx context.Context, h *Host, addrs []string, count, step 
 // readBack is verify with another check of each response.
 func (b *bulk) readBack(ctx context.Context, h *Host, addrs []string, count, step int, check func(i int, answer []byte, acked uint32) error) error {
 	for _, addr := range addrs {
-		err := forEach(ctx, []string{addr}, h.opTimeout(), count, func(c *connection, i int) error {
+		err := ForEach(ctx, []string{addr}, h.Timeout(), count, func(c *Connection, i int) error {
 			acked := b.docs[i].acked.Load()
 			if acked <= 1 && i%step != 0 {
 				return nil
 			}
-			body, err := c.call(ctx, fasthttp.MethodGet, b.path(i), nil)
+			body, err := c.Call(ctx, fasthttp.MethodGet, b.path(i), nil)
 			if err != nil {
 				return err
 			}

@@ -133,7 +133,7 @@ func (c *child) awaitListening(ctx context.Context) error {
 
 // awaitOK waits until the child answers a GET of path with success.
 func (c *child) awaitOK(ctx context.Context, path string) error {
-	return c.poll(ctx, "become ready", func() (bool, error) { return get(ctx, c.ready.HTTPAddr, readyTimeout, path, nil) == nil, nil })
+	return c.poll(ctx, "become ready", func() (bool, error) { return Get(ctx, c.ready.HTTPAddr, readyTimeout, path, nil) == nil, nil })
 }
 
 // poll waits until condition holds, the child exits, or the timeout expires.
@@ -144,7 +144,7 @@ func (c *child) poll(ctx context.Context, what string, condition func() (bool, e
 		}
 		select {
 		case <-c.done:
-			return false, "", fmt.Errorf("ended before it could %s: %w%s", what, exitError(c.err), c.logTail())
+			return false, "", fmt.Errorf("ended before it could %s: %w%s", what, ExitError(c.err), c.logTail())
 		default:
 			return false, "it did not " + what, nil
 		}
@@ -155,8 +155,8 @@ func (c *child) poll(ctx context.Context, what string, condition func() (bool, e
 	return err
 }
 
-// exitError returns err or, if err is nil, an error for an unexpected clean exit.
-func exitError(err error) error {
+// ExitError returns err or, if err is nil, an error for an unexpected clean exit.
+func ExitError(err error) error {
 	return cmp.Or(err, errors.New("exit status 0"))
 }
 

@@ -85,19 +85,19 @@ func TestPlain(t *testing.T) {
 			t.Errorf("%s: %v", w.Name, err)
 		}
 		for _, want := range w.answers() {
-			c := newConnection(addr, testTimeout)
-			if _, err := c.call(t.Context(), "GET", want.URI, nil); err != nil {
+			c := NewConnection(addr, testTimeout)
+			if _, err := c.Call(t.Context(), "GET", want.URI, nil); err != nil {
 				t.Fatal(err)
 			}
 			if got := captureAnswer(want.URI, &c.resp); fmt.Sprint(got.Headers) != fmt.Sprint(want.Headers) {
 				t.Errorf("headers of %s: got %v, want %v", want.URI, got.Headers, want.Headers)
 			}
-			c.close()
+			c.Close()
 		}
 	}
-	c := newConnection(addr, testTimeout)
-	defer c.close()
-	if _, err := c.call(t.Context(), "GET", "/else", nil); err == nil {
+	c := NewConnection(addr, testTimeout)
+	defer c.Close()
+	if _, err := c.Call(t.Context(), "GET", "/else", nil); err == nil {
 		t.Error("unknown path: got no error")
 	}
 	if err := plain.Close(); err != nil {
@@ -125,21 +125,21 @@ func TestChildFails(t *testing.T) {
 	program := testProgram(t)
 	t.Run("err_ends", func(t *testing.T) {
 		t.Parallel()
-		_, err := (&Host{Executable: program}).startLocal(t.Context(), 2, t.TempDir())
+		_, err := (&Host{Executable: program}).StartLocal(t.Context(), 2, t.TempDir())
 		if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "nothing to serve here") {
 			t.Errorf("got error %v, want the exit status and what was printed", err)
 		}
 	})
 	t.Run("err_absent", func(t *testing.T) {
 		t.Parallel()
-		_, err := (&Host{Executable: filepath.Join(t.TempDir(), "absent")}).startLocal(t.Context(), 1, t.TempDir())
+		_, err := (&Host{Executable: filepath.Join(t.TempDir(), "absent")}).StartLocal(t.Context(), 1, t.TempDir())
 		if !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("got error %v, want %v", err, os.ErrNotExist)
 		}
 	})
 	t.Run("err_no_nodes", func(t *testing.T) {
 		t.Parallel()
-		if _, err := (&Host{Executable: program}).startLocal(t.Context(), 0, t.TempDir()); err == nil {
+		if _, err := (&Host{Executable: program}).StartLocal(t.Context(), 0, t.TempDir()); err == nil {
 			t.Error("got no error")
 		}
 	})

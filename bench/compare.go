@@ -11,9 +11,9 @@ import (
 // Comparison is what two reports have in common.
 type Comparison struct {
 	Rows []ComparisonRow `json:"rows"`
-	// Figures compares the figures of experiments, and Promises the promises in both reports.
-	Figures  []FigureComparison  `json:"figures,omitempty"`
-	Promises []PromiseComparison `json:"promises,omitempty"`
+	// Figures compares the figures of experiments, and Goals the goals in both reports.
+	Figures []FigureComparison `json:"figures,omitempty"`
+	Goals   []GoalComparison   `json:"promises,omitempty"`
 	// OnlyA and OnlyB list what only one of the reports measured.
 	OnlyA []string `json:"only_a,omitempty"`
 	OnlyB []string `json:"only_b,omitempty"`
@@ -45,7 +45,7 @@ func Compare(a, b *Report) (*Comparison, error) {
 	c := &Comparison{SameMachine: a.Machine == b.Machine}
 	compareRuns(c, a, b, func(r Run) []SubjectReport { return r.Subjects }, func(s SubjectReport) string { return s.Name }, c.addSubject)
 	compareRuns(c, a, b, func(r Run) []Figure { return r.Figures }, func(f Figure) string { return f.Name }, c.addFigure)
-	c.comparePromises(a, b)
+	c.compareGoals(a, b)
 	if len(c.Rows)+len(c.Figures) == 0 {
 		return nil, errors.New("compare reports: they have no measurement in common")
 	}
@@ -102,17 +102,18 @@ func (c *Comparison) addSubject(run string, a, b SubjectReport) {
 	c.Rows = append(c.Rows, ComparisonRow{
 		Run: run, Subject: a.Name,
 		OpsA: a.OpsPerSecond, OpsB: b.OpsPerSecond,
-		Ops:       over(b.OpsPerSecond.Median, a.OpsPerSecond.Median),
+		Ops:       Quotient(b.OpsPerSecond.Median, a.OpsPerSecond.Median),
 		Clear:     a.OpsPerSecond.apart(b.OpsPerSecond),
-		P50:       over(b.Latency.P50, a.Latency.P50),
-		P99:       over(b.Latency.P99, a.Latency.P99),
-		ServerCPU: over(b.ServerCPUMicros, a.ServerCPUMicros),
-		Allocs:    over(b.ServerAllocsPerOp, a.ServerAllocsPerOp),
-		Memory:    over(float64(b.AnonymousBytes), float64(a.AnonymousBytes)),
+		P50:       Quotient(b.Latency.P50, a.Latency.P50),
+		P99:       Quotient(b.Latency.P99, a.Latency.P99),
+		ServerCPU: Quotient(b.ServerCPUMicros, a.ServerCPUMicros),
+		Allocs:    Quotient(b.ServerAllocsPerOp, a.ServerAllocsPerOp),
+		Memory:    Quotient(float64(b.AnonymousBytes), float64(a.AnonymousBytes)),
 	})
 }
 
-func over(b, a float64) float64 {
+// Quotient returns b divided by a, or 0 if a is 0.
+func Quotient(b, a float64) float64 {
 	if a == 0 {
 		return 0
 	}
@@ -127,7 +128,7 @@ func (c *Comparison) WriteTable(w io.Writer) error {
 	}
 	c.writeRows(out)
 	c.writeFigures(out)
-	c.writePromises(out)
+	c.writeGoals(out)
 	for _, name := range c.OnlyA {
 		fmt.Fprintf(out, "only in A: %s\n", name)
 	}

@@ -20,9 +20,9 @@ type FigureComparison struct {
 	Clear bool `json:"clear"`
 }
 
-// PromiseComparison is one promise in both reports. A value is nil where it was
+// GoalComparison is one goal in both reports. A value is nil where it was
 // not measured.
-type PromiseComparison struct {
+type GoalComparison struct {
 	Name string   `json:"name"`
 	Unit string   `json:"unit,omitempty"`
 	A    *float64 `json:"a"`
@@ -42,16 +42,16 @@ func (f Figure) spread() Spread {
 }
 
 func (c *Comparison) addFigure(run string, a, b Figure) {
-	row := FigureComparison{Run: run, Figure: a.Name, Unit: a.Unit, A: a.spread(), B: b.spread(), Ratio: over(b.Value, a.Value)}
+	row := FigureComparison{Run: run, Figure: a.Name, Unit: a.Unit, A: a.spread(), B: b.spread(), Ratio: Quotient(b.Value, a.Value)}
 	row.Clear = a.Spread != nil && b.Spread != nil && row.A.apart(row.B)
 	c.Figures = append(c.Figures, row)
 }
 
-func (c *Comparison) comparePromises(a, b *Report) {
-	matched(a.Promises, b.Promises, func(p Promise) string { return p.name() }, func(a, b Promise) {
+func (c *Comparison) compareGoals(a, b *Report) {
+	matched(a.Goals, b.Goals, func(p Goal) string { return p.Name() }, func(a, b Goal) {
 		if a.Value != nil || b.Value != nil {
-			c.Promises = append(c.Promises, PromiseComparison{
-				Name: a.name(), Unit: a.Unit, A: a.Value, B: b.Value, MetA: a.Met, MetB: b.Met, Wanted: b.wantedText(),
+			c.Goals = append(c.Goals, GoalComparison{
+				Name: a.Name(), Unit: a.Unit, A: a.Value, B: b.Value, MetA: a.Met, MetB: b.Met, Wanted: b.wantedText(),
 			})
 		}
 	})
@@ -70,21 +70,21 @@ func (c *Comparison) writeFigures(out io.Writer) {
 			verdict = clearText(row.Clear)
 		}
 		fmt.Fprintf(columns, "%s: %s\t%s %s\t%s %s\t%s\t%s\t\n", row.Run, row.Figure,
-			valueText(row.A.Median, row.Unit), spreadText(&row.A, row.Unit), valueText(row.B.Median, row.Unit), spreadText(&row.B, row.Unit),
+			ValueText(row.A.Median, row.Unit), spreadText(&row.A, row.Unit), ValueText(row.B.Median, row.Unit), spreadText(&row.B, row.Unit),
 			knownRatio(row.Ratio), verdict)
 	}
 	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }
 
-func (c *Comparison) writePromises(out io.Writer) {
-	if len(c.Promises) == 0 {
+func (c *Comparison) writeGoals(out io.Writer) {
+	if len(c.Goals) == 0 {
 		return
 	}
 	fmt.Fprintln(out)
 	columns := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(columns, "promise\t\tA\tB\t")
-	for _, p := range c.Promises {
-		a, b := Promise{Value: p.A, Unit: p.Unit, Met: p.MetA}, Promise{Value: p.B, Unit: p.Unit, Met: p.MetB}
+	for _, p := range c.Goals {
+		a, b := Goal{Value: p.A, Unit: p.Unit, Met: p.MetA}, Goal{Value: p.B, Unit: p.Unit, Met: p.MetB}
 		change := ""
 		if p.A != nil && p.B != nil && p.MetA != p.MetB {
 			change = "now " + b.verdict()

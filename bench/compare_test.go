@@ -56,7 +56,7 @@ func TestCompareRefuses(t *testing.T) {
 	}
 }
 
-// TestCompareFigures: figures and promises are compared like operations.
+// TestCompareFigures: figures and goals are compared like operations.
 func TestCompareFigures(t *testing.T) {
 	t.Parallel()
 	of := func(gap Spread, lost float64, met bool) *Report {
@@ -66,7 +66,7 @@ func TestCompareFigures(t *testing.T) {
 			Runs: []Run{{Name: "failover, 3 nodes", Figures: []Figure{
 				{Name: "gap", Value: gap.Median, Unit: "s", Spread: &gap}, {Name: "lost", Value: lost, Unit: "writes"},
 			}}},
-			Promises: []Promise{
+			Goals: []Goal{
 				{Work: "leader killed", Part: "gap", AtMost: &most, Unit: "s", Value: &value, Met: met},
 				{Work: "idle", AtMost: &most},
 			},
@@ -84,8 +84,8 @@ func TestCompareFigures(t *testing.T) {
 			{Run: "failover, 3 nodes", Figure: "gap", Unit: "s", A: Spread{1.5, 2, 3}, B: Spread{0.5, 0.8, 0.9}, Ratio: 0.4, Clear: true},
 			{Run: "failover, 3 nodes", Figure: "lost", Unit: "writes"},
 		},
-		Promises: []PromiseComparison{{
-			Name: "leader killed: gap", Unit: "s", A: a.Promises[0].Value, B: b.Promises[0].Value, MetB: true, Wanted: "≤ 1 s",
+		Goals: []GoalComparison{{
+			Name: "leader killed: gap", Unit: "s", A: a.Goals[0].Value, B: b.Goals[0].Value, MetB: true, Wanted: "≤ 1 s",
 		}},
 		OnlyB: []string{"failover, 3 nodes: new"},
 	}

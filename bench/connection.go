@@ -11,10 +11,10 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// connection is one keep-alive HTTP/1.1 connection with at most one request in flight. It replaces
+// Connection is one keep-alive HTTP/1.1 connection with at most one request in flight. It replaces
 // fasthttp's client, which would hide a lost connection by resending the request. It is not safe
 // for concurrent use.
-type connection struct {
+type Connection struct {
 	addr    string
 	timeout time.Duration
 	// authorization is sent with each request, unless it is "".
@@ -34,7 +34,7 @@ type connection struct {
 
 const connectionBuffer = 16 << 10
 
-// withToken embeds a token in server addresses. newConnection extracts it again.
+// withToken embeds a token in server addresses. NewConnection extracts it again.
 func withToken(token string, addrs []string) []string {
 	if token == "" {
 		return addrs
@@ -55,12 +55,14 @@ func withoutToken(addr string) (plain, token string) {
 	return plain, token
 }
 
-func newConnection(addr string, timeout time.Duration) *connection {
+// NewConnection returns a connection to addr (HOST:PORT), with the timeout of one request. It does
+// no I/O.
+func NewConnection(addr string, timeout time.Duration) *Connection {
 	addr, authorization := withoutToken(addr)
 	if authorization != "" {
 		authorization = "Bearer " + authorization
 	}
-	return &connection{
+	return &Connection{
 		addr: addr, timeout: timeout, authorization: authorization,
 		br: bufio.NewReaderSize(nil, connectionBuffer),
 		bw: bufio.NewWriterSize(nil, connectionBuffer),
@@ -70,26 +72,26 @@ func newConnection(addr string, timeout time.Duration) *connection {
 // roundTrip sends c.req and reads c.resp, which is valid until the next call. It dials if there is
 // no connection. After an error the connection is closed, and it is unknown whether the server
 // acted on the request.
-func (c *connection) roundTrip(ctx context.Context, now time.Time) error {
+func (c *Connection) roundTrip(ctx context.Context, now time.Time) error {
 	if c.conn == nil {
 		if err := c.dial(ctx); err != nil {
 			return err
 		}
 	}
 	if err := c.exchange(now); err != nil {
-		c.close()
+		c.Close()
 		if cause := context.Cause(ctx); cause != nil {
 			return cause
 		}
 		return err
 	}
 	if c.resp.ConnectionClose() {
-		c.close()
+		c.Close()
 	}
 	return nil
 }
 
-func (c *connection) exchange(now time.Time) error {
+func (c *Connection) exchange(now time.Time) error {
 	// Moving the deadline costs about as much as sending a request, so it is
 	// moved in larger steps; an operation has at least half of the timeout.
 	if now.Sub(c.armed) > c.timeout/2 {
@@ -114,7 +116,7 @@ func (c *connection) exchange(now time.Time) error {
 }
 
 // dial connects. The connection is closed when ctx is done, even if it is blocked.
-func (c *connection) dial(ctx context.Context) error {
+func (c *Connection) dial(ctx context.Context) error {
 	dialer := net.Dialer{Timeout: c.timeout}
 	conn, err := dialer.DialContext(ctx, "tcp", c.addr)
 	if err != nil {
@@ -128,8 +130,8 @@ func (c *connection) dial(ctx context.Context) error {
 	return nil
 }
 
-// close may be called more than once; the next roundTrip dials again.
-func (c *connection) close() {
+// Close may be called more than once; the next roundTrip dials again.
+func (c *Connection) Close() {
 	if c.conn == nil {
 		return
 	}

@@ -42,21 +42,22 @@ func (o DeployOptions) orchestrate() OrchestrateOptions {
 // Validate implements Experiment.
 func (o DeployOptions) Validate() error { return o.orchestrate().Validate() }
 
-func (o DeployOptions) describe() Run {
+// Describe implements Experiment.
+func (o DeployOptions) Describe() Run {
 	return Run{
-		Name: "deploy, " + countText(o.Nodes, "node") + ", " + countText(o.Clusters, "cluster"), Clients: preparers,
-		Settings: settings(map[string]any{
+		Name: "deploy, " + CountText(o.Nodes, "node") + ", " + CountText(o.Clusters, "cluster"), Clients: preparers,
+		Settings: SettingsOf(map[string]any{
 			"nodes": o.Nodes, "clusters": o.Clusters, "deployments": o.Deployments, "units_each": o.UnitsEach, "time_to_running": o.TimeToRunning,
 		}),
 	}
 }
 
-// measure finds out how fast deployments start running in many clusters. It fails if the clusters
+// Measure finds out how fast deployments start running in many clusters. It fails if the clusters
 // do not hold exactly what is recorded.
-func (o DeployOptions) measure(ctx context.Context, x *experiment) error {
-	b, err := x.startOrchestration(ctx, o.orchestrate())
+func (o DeployOptions) Measure(ctx context.Context, x *Trial) error {
+	b, err := x.StartOrchestration(ctx, o.orchestrate())
 	if err != nil {
 		return err
 	}
-	return b.deploy(ctx)
+	return b.Deploy(ctx)
 }

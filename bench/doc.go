@@ -13,10 +13,13 @@
 //
 // If a load did nothing or got a wrong answer, the result is a failure, not a figure.
 //
-// An experiment is a type of options that implements Experiment. The rest is shared: experiment
-// starts and stops servers and collects the report, plane holds the packages, and takeTurns measures
+// An experiment is a type of options that implements Experiment. The rest is shared: Trial starts
+// and stops servers and collects the report, plane holds the packages, and takeTurns measures
 // recorders. A recorder's during adds what goes on meanwhile. snapshotload.go is a good example.
-// orchestration adds simulated clusters, and etcdPlane gives etcd the loads of a plane.
+// Orchestration adds simulated clusters, and etcdPlane gives etcd the loads of a plane.
+//
+// The experiments here have commands of their own. Package suite, below this one, has the project's
+// goals and the experiments that only it runs. A report holds those goals as data (see Goal).
 //
 // Goroutines: a turn runs one per client and waits for all of them. A Process has one that waits
 // for the child. An experiment has one for each stream that it watches, and one for its work

@@ -152,11 +152,11 @@ func putSequence(digits []byte, seq uint64) {
 func (t *template) learn(answer []byte) error {
 	start := t.nameAt(answer)
 	if start < 0 {
-		return fmt.Errorf("does not hold package %s: %s", t.name, excerpt(answer))
+		return fmt.Errorf("does not hold package %s: %s", t.name, Excerpt(answer))
 	}
 	at := sequenceAt(answer[start:])
 	if at < 0 {
-		return fmt.Errorf("package %s has lost its version: %s", t.name, excerpt(answer))
+		return fmt.Errorf("package %s has lost its version: %s", t.name, Excerpt(answer))
 	}
 	got, err := model.ParsePackage(answer)
 	if err != nil {
@@ -174,7 +174,7 @@ func (t *template) learn(answer []byte) error {
 	}
 	got.Meta = model.Meta{}
 	if !reflect.DeepEqual(got, sent) {
-		return fmt.Errorf("package %s is not what was sent: %s", t.name, excerpt(answer))
+		return fmt.Errorf("package %s is not what was sent: %s", t.name, Excerpt(answer))
 	}
 	t.stored, t.storedSeq = stored, at
 	return nil
@@ -192,14 +192,14 @@ func (t *template) expectVerbatim() {
 func (t *template) recognise(answer []byte) (uint64, error) {
 	start := t.nameAt(answer)
 	if start < 0 {
-		return 0, fmt.Errorf("does not hold package %s: %s", t.name, excerpt(answer))
+		return 0, fmt.Errorf("does not hold package %s: %s", t.name, Excerpt(answer))
 	}
 	got, at, end := answer[start:], t.storedSeq, t.storedSeq+sequenceWidth
 	if len(got) != len(t.stored) {
-		return 0, fmt.Errorf("package %s has %d bytes, want %d: %s", t.name, len(got), len(t.stored), excerpt(answer))
+		return 0, fmt.Errorf("package %s has %d bytes, want %d: %s", t.name, len(got), len(t.stored), Excerpt(answer))
 	}
 	if !bytes.Equal(got[:at], t.stored[:at]) || !bytes.Equal(got[end:], t.stored[end:]) {
-		return 0, fmt.Errorf("package %s is not what was stored: %s", t.name, excerpt(answer))
+		return 0, fmt.Errorf("package %s is not what was stored: %s", t.name, Excerpt(answer))
 	}
 	return sequenceOf(got[at:])
 }
@@ -223,8 +223,8 @@ func (t *template) nameAt(answer []byte) int {
 	return at
 }
 
-// excerpt returns the beginning of a body, for an error message.
-func excerpt(body []byte) string {
+// Excerpt returns the beginning of a body, for an error message.
+func Excerpt(body []byte) string {
 	const most = 160
 	if len(body) > most {
 		return fmt.Sprintf("%.160q…", body)

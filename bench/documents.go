@@ -81,9 +81,9 @@ const packagesPath = "/api/v1/packages"
 // Store writes a version of every document and settles the set, so that every server has all
 // documents and the expected responses are known.
 func (s *Documents) Store(ctx context.Context) error {
-	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
+	err := s.each(ctx, s.addrs, func(c *Connection, d *document) error {
 		seq := d.proposed.Add(1)
-		body, err := c.call(ctx, fasthttp.MethodPut, d.path, d.appendVersion(nil, seq))
+		body, err := c.Call(ctx, fasthttp.MethodPut, d.path, d.appendVersion(nil, seq))
 		if err != nil {
 			return err
 		}
@@ -102,13 +102,13 @@ func (s *Documents) Store(ctx context.Context) error {
 // Settle reads every document, waits until every server has applied the acknowledged writes, and
 // saves the responses. There must be no concurrent writes.
 func (s *Documents) Settle(ctx context.Context) error {
-	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
-		body, err := c.call(ctx, fasthttp.MethodGet, d.path, nil)
+	err := s.each(ctx, s.addrs, func(c *Connection, d *document) error {
+		body, err := c.Call(ctx, fasthttp.MethodGet, d.path, nil)
 		if err != nil {
 			return err
 		}
 		if err := d.learn(body); err != nil {
-			return wrongf("GET "+d.path, "%v", err)
+			return Wrongf("GET "+d.path, "%v", err)
 		}
 		if err := d.checkVersion(body, d.acked.Load()); err != nil {
 			return err
@@ -126,7 +126,7 @@ func (s *Documents) Settle(ctx context.Context) error {
 // responds once it has applied all writes that were acknowledged before.
 func awaitApplied(ctx context.Context, addrs []string, path string, timeout time.Duration) error {
 	for _, addr := range addrs {
-		if err := get(ctx, addr, timeout, path, nil); err != nil {
+		if err := Get(ctx, addr, timeout, path, nil); err != nil {
 			return fmt.Errorf("await %s: %w", addr, err)
 		}
 	}
@@ -137,8 +137,8 @@ func awaitApplied(ctx context.Context, addrs []string, path string, timeout time
 // acknowledged.
 func (s *Documents) Verify(ctx context.Context) error {
 	for _, addr := range s.addrs {
-		err := s.each(ctx, []string{addr}, func(c *connection, d *document) error {
-			body, err := c.call(ctx, fasthttp.MethodGet, d.path, nil)
+		err := s.each(ctx, []string{addr}, func(c *Connection, d *document) error {
+			body, err := c.Call(ctx, fasthttp.MethodGet, d.path, nil)
 			if err != nil {
 				return err
 			}
@@ -153,11 +153,11 @@ func (s *Documents) Verify(ctx context.Context) error {
 
 // Remove deletes the documents.
 func (s *Documents) Remove(ctx context.Context) error {
-	err := s.each(ctx, s.addrs, func(c *connection, d *document) error {
+	err := s.each(ctx, s.addrs, func(c *Connection, d *document) error {
 		if d.proposed.Load() == 0 {
 			return nil
 		}
-		_, err := c.call(ctx, fasthttp.MethodDelete, d.path, nil)
+		_, err := c.Call(ctx, fasthttp.MethodDelete, d.path, nil)
 		return err
 	})
 	if err != nil {
@@ -180,30 +180,30 @@ func (d *document) propose() uint64 {
 func (d *document) checkVersion(body []byte, acked uint64) error {
 	seq, err := d.recognise(body)
 	if err != nil {
-		return wrongf("GET "+d.path, "%v", err)
+		return Wrongf("GET "+d.path, "%v", err)
 	}
 	if d.doubtful.Load() {
 		acked = 0
 	}
 	if proposed := d.proposed.Load(); seq < acked || seq > proposed {
-		return wrongf("GET "+d.path, "holds version %d, but %d was acknowledged before and %d is the newest", seq, acked, proposed)
+		return Wrongf("GET "+d.path, "holds version %d, but %d was acknowledged before and %d is the newest", seq, acked, proposed)
 	}
 	return nil
 }
 
 // each calls fn for every document, several at a time.
-func (s *Documents) each(ctx context.Context, addrs []string, fn func(c *connection, d *document) error) error {
-	return forEach(ctx, addrs, s.timeout, len(s.docs), func(c *connection, i int) error { return fn(c, s.docs[i]) })
+func (s *Documents) each(ctx context.Context, addrs []string, fn func(c *Connection, d *document) error) error {
+	return ForEach(ctx, addrs, s.timeout, len(s.docs), func(c *Connection, i int) error { return fn(c, s.docs[i]) })
 }
 
-// forEach calls fn for 0 to n-1, several at a time, over connections to addrs.
-func forEach(ctx context.Context, addrs []string, timeout time.Duration, n int, fn func(c *connection, i int) error) error {
+// ForEach calls fn for 0 to n-1, several at a time, over connections to addrs.
+func ForEach(ctx context.Context, addrs []string, timeout time.Duration, n int, fn func(c *Connection, i int) error) error {
 	var next atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range min(preparers, n) {
 		group.Go(func() error {
-			c := newConnection(addrs[i%len(addrs)], timeout)
-			defer c.close()
+			c := NewConnection(addrs[i%len(addrs)], timeout)
+			defer c.Close()
 			for ctx.Err() == nil {
 				at := int(next.Add(1)) - 1
 				if at >= n {

@@ -35,14 +35,14 @@ func FindEtcd(named, program string) (string, error) {
 		"or build it from the sources of this program with: make bench-etcd")
 }
 
-// startEtcd starts an etcd with the given number of members and waits until each is healthy. It
+// StartEtcd starts an etcd with the given number of members and waits until each is healthy. It
 // uses etcd's defaults, except for the database quota, which a long run would reach.
-func (h *Host) startEtcd(ctx context.Context, members int, dir string) (*Local, error) {
+func (h *Host) StartEtcd(ctx context.Context, members int, dir string) (*Local, error) {
 	binary, err := FindEtcd(h.EtcdBinary, h.Executable)
 	if err != nil {
 		return nil, err
 	}
-	h.progress("starting an etcd of %s: %s", countText(members, "member"), binary)
+	h.Logf("starting an etcd of %s: %s", CountText(members, "member"), binary)
 	e := new(Local)
 	if err := e.startEtcd(ctx, binary, h.Env, members, dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("start an etcd of %d: %w", members, err), e.Close())

@@ -92,7 +92,7 @@ func (s *EtcdDocuments) Verify(ctx context.Context) error {
 // acknowledged when the read began.
 func (d *document) checkEtcd(resp *pb.RangeResponse, acked uint64) error {
 	if len(resp.Kvs) != 1 {
-		return wrongf("get "+d.path, "%d values", len(resp.Kvs))
+		return Wrongf("get "+d.path, "%d values", len(resp.Kvs))
 	}
 	return d.checkVersion(resp.Kvs[0].Value, acked)
 }
@@ -119,7 +119,7 @@ func (s *EtcdDocuments) each(ctx context.Context, addrs []string, fn func(ctx co
 	})
 }
 
-// forEachInEtcd is forEach for an etcd, over the given number of connections. It limits each call of
+// forEachInEtcd is ForEach for an etcd, over the given number of connections. It limits each call of
 // fn to the timeout.
 func forEachInEtcd(ctx context.Context, addrs []string, timeout time.Duration, conns, n int, fn func(ctx context.Context, kv pb.KVClient, i int) error) error {
 	var next atomic.Int64
@@ -152,7 +152,7 @@ func forEachInEtcd(ctx context.Context, addrs []string, timeout time.Duration, c
 
 // EtcdRoute is Route for an etcd.
 func EtcdRoute(ctx context.Context, addrs []string, via string, timeout time.Duration) ([]string, error) {
-	if via != viaLeader && via != viaFollower {
+	if via != ViaLeader && via != ViaFollower {
 		return routeToAll(addrs, via)
 	}
 	var chosen []string
@@ -161,7 +161,7 @@ func EtcdRoute(ctx context.Context, addrs []string, via string, timeout time.Dur
 		if err != nil {
 			return nil, fmt.Errorf("ask etcd at %s for its leader: %w", addr, err)
 		}
-		if leads == (via == viaLeader) {
+		if leads == (via == ViaLeader) {
 			chosen = append(chosen, addr)
 		}
 	}

@@ -46,11 +46,11 @@ func (o *etcdList) do(ctx context.Context, kv pb.KVClient) error {
 		return fmt.Errorf("list from %s: %w", o.req.Key, err)
 	}
 	if len(resp.Kvs) != limit {
-		return wrongf("list", "%d values from %s on, want %d", len(resp.Kvs), o.req.Key, limit)
+		return Wrongf("list", "%d values from %s on, want %d", len(resp.Kvs), o.req.Key, limit)
 	}
 	for i, item := range resp.Kvs {
 		if d := o.docs[first+i]; string(item.Key) != d.path || !bytes.Equal(item.Value, d.answer.Body) {
-			return wrongf("list", "value %d from %s on is not what is stored", i, o.req.Key)
+			return Wrongf("list", "value %d from %s on is not what is stored", i, o.req.Key)
 		}
 	}
 	return nil

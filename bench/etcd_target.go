@@ -18,7 +18,7 @@ type etcdTarget struct {
 func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (target, error) {
 	t := &etcdTarget{servers: servers{host: h, options: o}}
 	if o.Target != EtcdName || o.Local != 0 {
-		local, err := h.startEtcd(ctx, max(o.Local, len(o.Servers)), dir)
+		local, err := h.StartEtcd(ctx, max(o.Local, len(o.Servers)), dir)
 		if err != nil {
 			return nil, err
 		}
@@ -26,10 +26,10 @@ func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (target, err
 	} else if err := t.reach(""); err != nil {
 		return nil, err
 	}
-	docs, err := NewEtcdDocuments(t.addrs, newPrefix(), o.Documents, o.DocumentBytes, h.opTimeout())
+	docs, err := NewEtcdDocuments(t.addrs, NewPrefix(), o.Documents, o.DocumentBytes, h.Timeout())
 	if err == nil {
 		t.docs, t.remove = docs, docs.Remove
-		h.progress("storing %d documents of %d bytes in etcd", o.Documents, o.DocumentBytes)
+		h.Logf("storing %d documents of %d bytes in etcd", o.Documents, o.DocumentBytes)
 		err = t.docs.Store(ctx)
 	}
 	if err != nil {
@@ -39,7 +39,7 @@ func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (target, err
 }
 
 func (t *etcdTarget) subject(ctx context.Context, consistency, name string) (*Subject, error) {
-	via, err := EtcdRoute(ctx, t.addrs, t.options.Via, t.host.opTimeout())
+	via, err := EtcdRoute(ctx, t.addrs, t.options.Via, t.host.Timeout())
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (t *etcdTarget) subject(ctx context.Context, consistency, name string) (*Su
 		return nil, err
 	}
 	name = cmp.Or(name, subjectName(w.Name, w.Consistency))
-	return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
+	return w.Subject(name, via, t.host.Timeout(), t.processes), nil
 }
 
 // etcdWorkload returns the etcd workload that o selects.

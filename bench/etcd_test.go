@@ -29,7 +29,7 @@ func etcdHost(t *testing.T) *Host {
 // TestEtcd measures every workload on a real etcd of three.
 func TestEtcd(t *testing.T) {
 	t.Parallel()
-	e, err := etcdHost(t).startEtcd(t.Context(), 3, t.TempDir())
+	e, err := etcdHost(t).StartEtcd(t.Context(), 3, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,11 +229,11 @@ func TestEtcdFailsToStart(t *testing.T) {
 	}
 	h := etcdHost(t)
 	h.EtcdBinary = script
-	_, err := h.startEtcd(t.Context(), 1, t.TempDir())
+	_, err := h.StartEtcd(t.Context(), 1, t.TempDir())
 	if err == nil || !strings.Contains(err.Error(), "no room here") || !strings.Contains(err.Error(), "exit status 4") {
 		t.Errorf("got error %v", err)
 	}
-	if _, err := h.startEtcd(t.Context(), 0, t.TempDir()); err == nil {
+	if _, err := h.StartEtcd(t.Context(), 0, t.TempDir()); err == nil {
 		t.Error("no members: got no error")
 	}
 }

@@ -201,7 +201,7 @@ func (o *etcdGet) do(ctx context.Context, kv pb.KVClient) error {
 		return fmt.Errorf("get %s: %w", d.path, err)
 	}
 	if len(resp.Kvs) != 1 || !bytes.Equal(resp.Kvs[0].Value, d.answer.Body) {
-		return wrongf("get "+d.path, "not the bytes that are stored: %d values", len(resp.Kvs))
+		return Wrongf("get "+d.path, "not the bytes that are stored: %d values", len(resp.Kvs))
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ const (
 
 // newEtcdBulk returns a set of count documents of size bytes. It does no I/O.
 func newEtcdBulk(addrs []string, count, size int) (*etcdBulk, error) {
-	b, err := newBulk(newPrefix(), count, size)
+	b, err := newBulk(NewPrefix(), count, size)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (b *etcdBulk) verify(ctx context.Context) error {
 				return err
 			}
 			if len(resp.Kvs) != end-first {
-				return wrongf("range", "%d values, want %d", len(resp.Kvs), end-first)
+				return Wrongf("range", "%d values, want %d", len(resp.Kvs), end-first)
 			}
 			for i, value := range resp.Kvs {
 				if err := b.check(first+i, value.Value, b.docs[first+i].acked.Load()); err != nil {
@@ -130,7 +130,7 @@ func (o *etcdBulkGet) do(ctx context.Context, kv pb.KVClient) error {
 		return fmt.Errorf("get %s: %w", o.req.Key, err)
 	}
 	if len(resp.Kvs) != 1 {
-		return wrongf("get "+string(o.req.Key), "%d values", len(resp.Kvs))
+		return Wrongf("get "+string(o.req.Key), "%d values", len(resp.Kvs))
 	}
 	return o.docs.check(i, resp.Kvs[0].Value, acked)
 }

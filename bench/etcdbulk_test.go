@@ -12,7 +12,7 @@ import (
 // client's change for their own.
 func TestEtcdBulk(t *testing.T) {
 	t.Parallel()
-	e, err := etcdHost(t).startEtcd(t.Context(), 1, t.TempDir())
+	e, err := etcdHost(t).StartEtcd(t.Context(), 1, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestEtcdBulk(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := SmokeMixedOptions()
-	m := o.mixEtcd(&experiment{host: Host{Progress: t.Logf}}, newEtcdPlane(e, docs, o.changes()))
+	m := o.mixEtcd(&Trial{Host: Host{Progress: t.Logf}}, newEtcdPlane(e, docs, o.changes()))
 	if err := m.turn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -13,12 +13,12 @@ type etcdPlane struct {
 	pool    *etcdPool
 }
 
-// ofEtcd ends the names of etcd's subjects and figures.
-const ofEtcd = ", of etcd"
+// OfEtcd ends the names of etcd's subjects and figures.
+const OfEtcd = ", of etcd"
 
 // startEtcdFilled starts an etcd that takes at most so many changes, and stores its documents.
-func (x *experiment) startEtcdFilled(ctx context.Context, members, documents, bytes, changes int) (*etcdPlane, error) {
-	local, err := x.start(ctx, x.host.startEtcd, members)
+func (x *Trial) startEtcdFilled(ctx context.Context, members, documents, bytes, changes int) (*etcdPlane, error) {
+	local, err := x.Start(ctx, x.Host.StartEtcd, members)
 	if err != nil {
 		return nil, err
 	}
@@ -26,12 +26,12 @@ func (x *experiment) startEtcdFilled(ctx context.Context, members, documents, by
 }
 
 // fillEtcd is startEtcdFilled for an etcd that runs already.
-func (x *experiment) fillEtcd(ctx context.Context, local *Local, documents, bytes, changes int) (*etcdPlane, error) {
+func (x *Trial) fillEtcd(ctx context.Context, local *Local, documents, bytes, changes int) (*etcdPlane, error) {
 	docs, err := newEtcdBulk(local.Addrs(), documents, bytes)
 	if err != nil {
 		return nil, err
 	}
-	x.host.progress("storing %s in etcd", countText(documents, "package"))
+	x.Host.Logf("storing %s in etcd", CountText(documents, "package"))
 	return newEtcdPlane(local, docs, changes), docs.fill(ctx)
 }
 

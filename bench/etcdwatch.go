@@ -52,7 +52,7 @@ func (w *watcher) etcdEvents(b *etcdBulk, resp *pb.WatchResponse) error {
 	for _, e := range resp.Events {
 		version, ok := digits(e.Kv.Value, b.forms[0].seq)
 		if !ok {
-			return wrongf(changes.operation, "an event without a version: %s", excerpt(e.Kv.Value))
+			return Wrongf(changes.operation, "an event without a version: %s", Excerpt(e.Kv.Value))
 		}
 		n, err := w.reader.next(version)
 		if err != nil {
@@ -60,7 +60,7 @@ func (w *watcher) etcdEvents(b *etcdBulk, resp *pb.WatchResponse) error {
 		}
 		if w.reader.strict {
 			if seq, err := b.recognise(int(changes.doc[n]), e.Kv.Value); err != nil || seq != uint64(version) {
-				return wrongf(changes.operation, "event of change %d holds version %d: %v", n, seq, err)
+				return Wrongf(changes.operation, "event of change %d holds version %d: %v", n, seq, err)
 			}
 		}
 		scratch.seen(changes, n, now)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -14,10 +15,10 @@ import (
 type Experiment interface {
 	// Validate returns what is wrong with the options.
 	Validate() error
-	// describe returns the head of its run: name, settings, clients and turns.
-	describe() Run
-	// measure starts what it needs through x, and adds its figures to x.
-	measure(ctx context.Context, x *experiment) error
+	// Describe returns the head of its run: name, settings, clients and turns.
+	Describe() Run
+	// Measure starts what it needs through x, and adds its figures to x.
+	Measure(ctx context.Context, x *Trial) error
 }
 
 // Perform runs one experiment and returns its report. After an error, the report holds what was
@@ -28,25 +29,25 @@ func Perform(ctx context.Context, h Host, e Experiment) (*Report, error) {
 	}
 	began := time.Now()
 	report := NewReport(h.Version, began)
-	err := h.perform(ctx, e, report)
+	err := h.PerformInto(ctx, e, report)
 	report.Seconds = time.Since(began).Seconds()
 	return report, err
 }
 
-// perform runs a valid experiment and adds its run to the report.
-func (h Host) perform(ctx context.Context, e Experiment, report *Report) error {
-	run, err := h.conduct(e.describe(), func(x *experiment) error { return e.measure(ctx, x) })
+// PerformInto runs a valid experiment and adds its run to the report.
+func (h Host) PerformInto(ctx context.Context, e Experiment, report *Report) error {
+	run, err := h.Conduct(e.Describe(), func(x *Trial) error { return e.Measure(ctx, x) })
 	run.Kind = KindExperiment
-	report.add(run)
+	report.Add(run)
 	return err
 }
 
-// experiment is a run in progress. It owns the folder, the processes and the recorders of the run.
-type experiment struct {
-	host Host
-	// dir is for the files of its processes.
-	dir string
-	run Run
+// Trial is a run in progress. It owns the folder, the processes and the recorders of the run.
+type Trial struct {
+	Host Host
+	// Dir is for the files of its processes.
+	Dir string
+	Run Run
 	// closers stop what was started, in reverse order.
 	closers   []func() error
 	recorders []*recorder
@@ -54,9 +55,9 @@ type experiment struct {
 	suffix string
 }
 
-// conduct calls fn with an experiment that has a folder of its own. Afterwards, even after an error,
+// Conduct calls fn with a trial that has a folder of its own. Afterwards, even after an error,
 // it stops what was started and returns the run with all subjects that had a turn.
-func (h Host) conduct(run Run, fn func(*experiment) error) (Run, error) {
+func (h Host) Conduct(run Run, fn func(*Trial) error) (Run, error) {
 	dir, remove, err := h.scratch()
 	if err != nil {
 		return run, err
@@ -68,46 +69,46 @@ func (h Host) conduct(run Run, fn func(*experiment) error) (Run, error) {
 		}
 		run.Settings["filesystem"] = filesystem
 	}
-	x := &experiment{host: h, dir: dir, run: run, closers: []func() error{remove}}
+	x := &Trial{Host: h, Dir: dir, Run: run, closers: []func() error{remove}}
 	err = fn(x)
-	closing(&err, x.close)
+	Closing(&err, x.Close)
 	for _, r := range x.recorders {
 		if len(r.turns) > 0 {
-			x.run.Subjects = append(x.run.Subjects, r.report())
+			x.Run.Subjects = append(x.Run.Subjects, r.report())
 		}
 	}
 	if err != nil {
-		return x.run, fmt.Errorf("run %s: %w", run.Name, err)
+		return x.Run, fmt.Errorf("run %s: %w", run.Name, err)
 	}
-	return x.run, nil
+	return x.Run, nil
 }
 
-// close stops what was started.
-func (x *experiment) close() (err error) {
+// Close stops what was started.
+func (x *Trial) Close() (err error) {
 	for _, stop := range slices.Backward(x.closers) {
-		closing(&err, stop)
+		Closing(&err, stop)
 	}
 	return err
 }
 
-// part returns an experiment for a smaller size of the same work. At the end of x it stops, and x
+// Part returns a trial for a smaller size of the same work. At the end of x it stops, and x
 // gets its figures, whose names end in suffix.
-func (x *experiment) part(suffix string) *experiment {
-	part := &experiment{host: x.host, dir: x.dir, run: Run{Name: x.run.Name}, suffix: suffix}
-	x.atEnd(func() error {
-		x.run.Figures = append(x.run.Figures, part.run.Figures...)
-		return part.close()
+func (x *Trial) Part(suffix string) *Trial {
+	part := &Trial{Host: x.Host, Dir: x.Dir, Run: Run{Name: x.Run.Name}, suffix: suffix}
+	x.AtEnd(func() error {
+		x.Run.Figures = append(x.Run.Figures, part.Run.Figures...)
+		return part.Close()
 	})
 	return part
 }
 
-// atEnd calls stop at the end of the experiment.
-func (x *experiment) atEnd(stop func() error) { x.closers = append(x.closers, stop) }
+// AtEnd calls stop at the end of the trial.
+func (x *Trial) AtEnd(stop func() error) { x.closers = append(x.closers, stop) }
 
-// start calls Host.startLocal or Host.startEtcd with a new folder. The servers run until the end of
-// the experiment.
-func (x *experiment) start(ctx context.Context, start func(context.Context, int, string) (*Local, error), nodes int) (*Local, error) {
-	dir, err := os.MkdirTemp(x.dir, "nodes-")
+// Start calls Host.StartLocal or Host.StartEtcd with a new folder. The servers run until the end of
+// the trial.
+func (x *Trial) Start(ctx context.Context, start func(context.Context, int, string) (*Local, error), nodes int) (*Local, error) {
+	dir, err := os.MkdirTemp(x.Dir, "nodes-")
 	if err != nil {
 		return nil, fmt.Errorf("make folder: %w", err)
 	}
@@ -115,19 +116,32 @@ func (x *experiment) start(ctx context.Context, start func(context.Context, int,
 	if err != nil {
 		return nil, err
 	}
-	x.atEnd(local.Close)
+	x.AtEnd(local.Close)
 	return local, nil
 }
 
+// Spawn starts the program with args, without waiting for it. env is added to its environment. It
+// runs until the end of the trial.
+func (x *Trial) Spawn(name string, env []string, args ...string) (Process, error) {
+	c, err := spawnChild(childConfig{
+		name: name, executable: x.Host.Executable, args: args, env: slices.Concat(x.Host.Env, env), logFile: filepath.Join(x.Dir, name+".log"),
+	})
+	if err != nil {
+		return Process{}, err
+	}
+	x.AtEnd(c.stop)
+	return c.process(), nil
+}
+
 // record returns a recorder for a subject. The report lists the subjects in the order of these calls.
-func (x *experiment) record(s *Subject, l Load) *recorder {
-	r := &recorder{subject: s, load: l, check: Turn.checkAtRate, progress: x.host.turnProgress(x.run.Name, x.run.Turns)}
+func (x *Trial) record(s *Subject, l Load) *recorder {
+	r := &recorder{subject: s, load: l, check: Turn.checkAtRate, progress: x.Host.TurnProgress(x.Run.Name, x.Run.Turns)}
 	x.recorders = append(x.recorders, r)
 	return r
 }
 
-// inOrder runs steps, and stops at the first error.
-func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
+// InOrder runs steps, and stops at the first error.
+func InOrder(ctx context.Context, steps ...func(context.Context) error) error {
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
@@ -136,35 +150,35 @@ func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
 	return nil
 }
 
-// figure adds a figure to the report and prints it as progress.
-func (x *experiment) figure(f Figure) {
+// AddFigure adds a figure to the report and prints it as progress.
+func (x *Trial) AddFigure(f Figure) {
 	f.Name += x.suffix
-	x.run.Figures = append(x.run.Figures, f)
-	x.host.progress("%s: %s", x.run.Name, f)
+	x.Run.Figures = append(x.Run.Figures, f)
+	x.Host.Logf("%s: %s", x.Run.Name, f)
 }
 
-// median adds the median of values, one per turn, with their minimum and maximum.
-func (x *experiment) median(f Figure, values []float64) {
-	spread := spreadOf(values)
+// AddMedian adds the median of values, one per turn, with their minimum and maximum.
+func (x *Trial) AddMedian(f Figure, values []float64) {
+	spread := SpreadOf(values)
 	f.Value = spread.Median
 	if len(values) > 1 {
 		f.Spread = &spread
 	}
-	x.figure(f)
+	x.AddFigure(f)
 }
 
 // series adds a series, unless it is empty.
-func (x *experiment) series(name, unit string, points [][2]float64) {
+func (x *Trial) series(name, unit string, points [][2]float64) {
 	if len(points) > 0 {
-		x.run.Series = append(x.run.Series, Series{Name: name, Unit: unit, Points: points})
+		x.Run.Series = append(x.Run.Series, Series{Name: name, Unit: unit, Points: points})
 	}
 }
 
-// promised returns a promised bound for a figure.
-func promised(value float64) *float64 { return &value }
+// Bound returns a promised bound for a figure.
+func Bound(value float64) *float64 { return &value }
 
-// within checks the range of a numeric option.
-func within(name string, value, least, most int) error {
+// CheckRange checks the range of a numeric option.
+func CheckRange(name string, value, least, most int) error {
 	if value < least || value > most {
 		return fmt.Errorf("%s is %d, must be %d to %d", name, value, least, most)
 	}

@@ -47,25 +47,6 @@ var experiments = []struct {
 	{"tokens", SmokeTokensOptions(), DefaultTokensOptions(), []string{"gets with a token, over those without"}},
 	{"snapshot under load", SmokeSnapshotOptions(), DefaultSnapshotOptions(), []string{"time of a backup", "backups, each whole"}},
 	{"deploy", SmokeDeployOptions(), DefaultDeployOptions(), []string{"initial convergence"}},
-	{"fleet", smokeFleet(), suiteFleet(), []string{
-		"leader peak memory while converging", "leader peak memory while nothing changes, with 2 clusters", "p99 of a plan, its answer included",
-		"… with probes and drift",
-	}},
-	{"platform", smokePlatform(), suitePlatform(), []string{
-		"initial convergence", "calls for a deployment with named targets, large over small", "time to RUNNING beside a Kubernetes that hangs, over without",
-	}},
-	{"agents", smokeAgents(), suiteAgents(), []string{agentsBack, agentMemory, agentInvoke}},
-	{"watched", smokeWatched(), suiteWatched(), []string{watchedRest, watchedConverge, watchedCrash}},
-	{"everywhere", smokeEverywhere(), suiteEverywhere(), []string{everywhereMemory, "Raft log for a rollout, large over small"}},
-	{"shops", smokeShops(true), suiteShops(true), []string{shopsTime, shopsCPU, shopsFirst, shopsMemory, shopsNew, shopsRollback}},
-	{"direct shops", smokeShops(false), suiteShops(false), []string{shopsTime, shopsKilled}},
-	{"cost of shops", smokeShopsCost(), suiteShopsCost(), []string{shopsCost}},
-	{"starved leader", smokeStarved(), suiteStarved(), []string{starvedFound}},
-	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
-	{"sales", smokeSales(), suiteSales(), []string{salesCPU, salesBytes, salesMemory}},
-	{"prices", smokePrices(), suitePrices(), []string{pricesTime, pricesMemory}},
-	{"changes", smokeChanges(), suiteChanges(), []string{changesDelay, changesCPU, changesCost}},
-	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",
 	}},
@@ -102,7 +83,7 @@ func TestExperiments(t *testing.T) {
 					t.Errorf("%s: got %g, want more than 0", name, values[name])
 				}
 			}
-			for _, name := range []string{"writes that failed at every node after a stop of the leader", "watchers that lost changes", "writes through Raft", shopsFaults, starvedHarm} {
+			for _, name := range []string{"writes that failed at every node after a stop of the leader", "watchers that lost changes", "writes through Raft"} {
 				if values[name] != 0 {
 					t.Errorf("%s: got %g, want none", name, values[name])
 				}

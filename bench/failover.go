@@ -43,29 +43,30 @@ func SmokeFailoverOptions() FailoverOptions {
 // Validate implements Experiment.
 func (o FailoverOptions) Validate() error {
 	return errors.Join(
-		within("number of nodes", o.Nodes, 3, 9), within("number of kills", o.Kills, 0, 1000), within("number of stops", o.Stops, 0, 1000),
-		within("number of kills and stops", o.Kills+o.Stops, 1, 2000), within("number of clients", o.Clients, 1, 1000),
-		within("number of packages of a client", o.Documents, 1, 1000),
+		CheckRange("number of nodes", o.Nodes, 3, 9), CheckRange("number of kills", o.Kills, 0, 1000), CheckRange("number of stops", o.Stops, 0, 1000),
+		CheckRange("number of kills and stops", o.Kills+o.Stops, 1, 2000), CheckRange("number of clients", o.Clients, 1, 1000),
+		CheckRange("number of packages of a client", o.Documents, 1, 1000),
 		longEnough("calm", o.Calm), longEnough("limit", o.Limit), validSize(o.Bytes))
 }
 
 // The promised median gap in acknowledged writes, in milliseconds, after the leader is killed and
 // after it is stopped.
 const (
-	killPromise = 1000
-	stopPromise = 100
+	KillGoal = 1000
+	StopGoal = 100
 )
 
-func (o FailoverOptions) describe() Run {
+// Describe implements Experiment.
+func (o FailoverOptions) Describe() Run {
 	return Run{
-		Name: "failover, " + countText(o.Nodes, "node") + ", " + countText(o.Clients, "client"), Clients: o.Clients, Turns: max(o.Kills, o.Stops),
-		Settings: settings(map[string]any{"nodes": o.Nodes, "document_bytes": o.Bytes}),
+		Name: "failover, " + CountText(o.Nodes, "node") + ", " + CountText(o.Clients, "client"), Clients: o.Clients, Turns: max(o.Kills, o.Stops),
+		Settings: SettingsOf(map[string]any{"nodes": o.Nodes, "document_bytes": o.Bytes}),
 	}
 }
 
 // failing is the state of one failover run.
 type failing struct {
-	*experiment
+	*Trial
 	options FailoverOptions
 	cluster *fixedCluster
 	docs    *bulk
@@ -81,18 +82,18 @@ type failoverRound struct {
 	gone, ended, whole time.Duration
 }
 
-// measure repeatedly takes the leader down while clients write, and measures the longest gap in
+// Measure repeatedly takes the leader down while clients write, and measures the longest gap in
 // acknowledged writes each time. At the end every node must hold every acknowledged write, applied
 // exactly once.
-func (o FailoverOptions) measure(ctx context.Context, x *experiment) (err error) {
-	f := &failing{experiment: x, options: o}
-	if f.docs, err = newBulk(newPrefix(), o.Clients*o.Documents, o.Bytes); err != nil {
+func (o FailoverOptions) Measure(ctx context.Context, x *Trial) (err error) {
+	f := &failing{Trial: x, options: o}
+	if f.docs, err = newBulk(NewPrefix(), o.Clients*o.Documents, o.Bytes); err != nil {
 		return err
 	}
 	if f.cluster, err = x.startFixed(ctx, o.Nodes); err != nil {
 		return err
 	}
-	if err := f.docs.fill(ctx, &x.host, f.cluster.addrs, 0, len(f.docs.docs)); err != nil {
+	if err := f.docs.fill(ctx, &x.Host, f.cluster.addrs, 0, len(f.docs.docs)); err != nil {
 		return err
 	}
 	f.load = startFailoverLoad(ctx, f.docs, f.cluster.addrs, o.Clients, o.Limit)
@@ -125,14 +126,14 @@ func (f *failing) takeLeaders(ctx context.Context) error {
 		}
 	}
 	// Writes after the last round belong to its gap.
-	return pause(ctx, f.options.Calm)
+	return Pause(ctx, f.options.Calm)
 }
 
 func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 	if _, err := f.cluster.awaitWhole(ctx, f.options.Limit); err != nil {
 		return err
 	}
-	if err := pause(ctx, f.options.Calm); err != nil {
+	if err := Pause(ctx, f.options.Calm); err != nil {
 		return err
 	}
 	leader, err := f.cluster.awaitWhole(ctx, f.options.Limit)
@@ -149,7 +150,7 @@ func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 	}
 	round.ended = time.Since(f.load.began)
 	f.load.ends[leader].Add(1)
-	if err := pause(ctx, f.options.Calm); err != nil {
+	if err := Pause(ctx, f.options.Calm); err != nil {
 		return err
 	}
 	node, err := f.cluster.start(ctx, leader)
@@ -162,19 +163,19 @@ func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 	}
 	round.whole = time.Since(f.load.began)
 	f.rounds = append(f.rounds, round)
-	f.host.progress("%s: %s node %d, the leader; whole again after %.1f s", f.run.Name, how, leader+1, (round.whole - round.gone).Seconds())
+	f.Host.Logf("%s: %s node %d, the leader; whole again after %.1f s", f.Run.Name, how, leader+1, (round.whole - round.gone).Seconds())
 	return nil
 }
 
 // verify reads every package from every node. Each must hold the last acknowledged write and must
 // have been written exactly as often as was acknowledged.
 func (f *failing) verify(ctx context.Context) error {
-	return f.docs.readBack(ctx, &f.host, f.cluster.addrs, len(f.docs.docs), 1, func(i int, body []byte, acked uint32) error {
+	return f.docs.readBack(ctx, &f.Host, f.cluster.addrs, len(f.docs.docs), 1, func(i int, body []byte, acked uint32) error {
 		if err := f.docs.check(i, body, acked); err != nil {
 			return err
 		}
 		if got, ok := memberNumber(body, "generation"); !ok || got != uint64(acked) {
-			return wrongf("GET "+f.docs.path(i), "was written %d times, %d were acknowledged", got, acked)
+			return Wrongf("GET "+f.docs.path(i), "was written %d times, %d were acknowledged", got, acked)
 		}
 		return nil
 	})

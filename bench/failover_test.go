@@ -53,7 +53,7 @@ func TestFailoverClients(t *testing.T) {
 	}
 	l := startFailoverLoad(t.Context(), docs, append(addrs, "127.0.0.1:1"), 4, time.Minute)
 	for enough := false; !enough; {
-		if err := pause(t.Context(), time.Millisecond); err != nil {
+		if err := Pause(t.Context(), time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 		api.mu.Lock()

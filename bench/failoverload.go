@@ -34,7 +34,7 @@ type failoverClient struct {
 	number int
 	// at is the node that it currently uses. conns has one connection per node.
 	at    int
-	conns []*connection
+	conns []*Connection
 	// ends holds the exit counts that it saw when it dialed.
 	ends []int64
 
@@ -84,7 +84,7 @@ func startFailoverLoad(ctx context.Context, docs *bulk, addrs []string, clients 
 	for i := range clients {
 		c := &failoverClient{load: l, number: i, at: i % len(addrs), ends: make([]int64, len(addrs))}
 		for _, addr := range addrs {
-			c.conns = append(c.conns, newConnection(addr, attemptTimeout))
+			c.conns = append(c.conns, NewConnection(addr, attemptTimeout))
 		}
 		l.clients = append(l.clients, c)
 	}
@@ -111,7 +111,7 @@ func (l *failoverLoad) stop() error {
 func (c *failoverClient) run(ctx, running context.Context) {
 	defer func() {
 		for _, conn := range c.conns {
-			conn.close()
+			conn.Close()
 		}
 	}()
 	docs := c.load.docs
@@ -163,7 +163,7 @@ func (c *failoverClient) write(ctx context.Context, i int) error {
 		// Don't hammer a node that is down or unavailable.
 		if trouble.kind == troubleUnable || refused >= len(c.conns) {
 			refused = 0
-			if err := pause(ctx, 5*time.Millisecond); err != nil {
+			if err := Pause(ctx, 5*time.Millisecond); err != nil {
 				return err
 			}
 		}
@@ -176,7 +176,7 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 	conn := c.conns[c.at]
 	if ended := c.load.ends[c.at].Load(); ended != c.ends[c.at] {
 		// An idle connection to a process that has exited is known to be closed.
-		conn.close()
+		conn.Close()
 		c.ends[c.at] = ended
 	}
 	trouble := func(kind troubleKind, err error) (*failoverTrouble, error) {

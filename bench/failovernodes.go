@@ -20,9 +20,9 @@ type fixedCluster struct {
 }
 
 // startFixed starts nodes and waits until each is ready.
-func (x *experiment) startFixed(ctx context.Context, nodes int) (*fixedCluster, error) {
-	x.host.progress("starting %s", countText(nodes, "node"))
-	c := &fixedCluster{Local: new(Local), host: x.host, dir: x.dir}
+func (x *Trial) startFixed(ctx context.Context, nodes int) (*fixedCluster, error) {
+	x.Host.Logf("starting %s", CountText(nodes, "node"))
+	c := &fixedCluster{Local: new(Local), host: x.Host, dir: x.Dir}
 	free, err := freeAddrs(3 * nodes)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (x *experiment) startFixed(ctx context.Context, nodes int) (*fixedCluster, 
 	for i := range c.args {
 		c.args[i] = append(c.args[i], "--join", strings.Join(c.seeds, ","))
 	}
-	x.atEnd(c.Close)
+	x.AtEnd(c.Close)
 	if err := c.startEach(ctx, nodes, c.start); err != nil {
 		return nil, fmt.Errorf("start a cluster of %d: %w", nodes, err)
 	}

@@ -10,11 +10,11 @@ import (
 // report computes figures from what the clients observed.
 func (f *failing) report() {
 	acks := f.load.acks()
-	f.run.TurnSeconds = acks[len(acks)-1].Seconds()
+	f.Run.TurnSeconds = acks[len(acks)-1].Seconds()
 	f.series("acknowledged writes", "/s", throughput(acks, 100*time.Millisecond))
-	f.reportRounds(acks, true, "a kill of the leader", killPromise)
-	f.reportRounds(acks, false, "a stop of the leader", stopPromise)
-	f.figure(Figure{Name: "acknowledged writes, all of the time", Value: float64(len(acks)) / f.run.TurnSeconds, Unit: "/s"})
+	f.reportRounds(acks, true, "a kill of the leader", KillGoal)
+	f.reportRounds(acks, false, "a stop of the leader", StopGoal)
+	f.AddFigure(Figure{Name: "acknowledged writes, all of the time", Value: float64(len(acks)) / f.Run.TurnSeconds, Unit: "/s"})
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
@@ -43,18 +43,18 @@ func (f *failing) reportRounds(acks []time.Duration, killed bool, way string, mo
 	if len(gaps) == 0 {
 		return
 	}
-	f.median(Figure{Name: "gap in acknowledged writes after " + way, Unit: "ms", Most: promised(most)}, gaps)
+	f.AddMedian(Figure{Name: "gap in acknowledged writes after " + way, Unit: "ms", Most: Bound(most)}, gaps)
 	failures := Figure{Name: "writes that failed at every node after " + way, Value: float64(failed), Unit: "writes"}
 	if !killed {
 		// A graceful stop must not make any write fail.
-		failures.Most = promised(0)
-		f.median(Figure{Name: "the leader has ended after " + way, Unit: "ms"}, ended)
+		failures.Most = Bound(0)
+		f.AddMedian(Figure{Name: "the leader has ended after " + way, Unit: "ms"}, ended)
 	}
-	f.figure(failures)
-	f.figure(troubles[troubleLost].figure("attempts without an answer after " + way))
-	f.figure(troubles[troubleUnable].figure("attempts answered with unable after " + way))
-	f.figure(Figure{Name: "slowest write around " + way, Value: milliseconds(slowest), Unit: "ms"})
-	f.median(Figure{Name: "whole again after " + way, Unit: "s", Note: fmt.Sprintf("the node is started again %s after it has ended", f.options.Calm)}, whole)
+	f.AddFigure(failures)
+	f.AddFigure(troubles[troubleLost].figure("attempts without an answer after " + way))
+	f.AddFigure(troubles[troubleUnable].figure("attempts answered with unable after " + way))
+	f.AddFigure(Figure{Name: "slowest write around " + way, Value: milliseconds(slowest), Unit: "ms"})
+	f.AddMedian(Figure{Name: "whole again after " + way, Unit: "s", Note: fmt.Sprintf("the node is started again %s after it has ended", f.options.Calm)}, whole)
 }
 
 // troubleCount counts attempts that were not acknowledged, by their reason.

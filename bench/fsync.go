@@ -117,7 +117,7 @@ func (f *Fsync) verify() error {
 		return fmt.Errorf("read back: %w", err)
 	}
 	if len(got) == 0 || !bytes.Equal(got, f.last) {
-		return wrongf("read back", "not the %d bytes that were written last", len(f.last))
+		return Wrongf("read back", "not the %d bytes that were written last", len(f.last))
 	}
 	return nil
 }

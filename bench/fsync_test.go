@@ -61,7 +61,7 @@ func TestFsyncGroups(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- sessions[2].Do(t.Context(), time.Now()) }()
 	for !f.gathers() {
-		if err := pause(t.Context(), time.Millisecond); err != nil {
+		if err := Pause(t.Context(), time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -163,7 +163,7 @@ func TestSpread(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			if diff := cmp.Diff(tt.want, spreadOf(tt.values)); diff != "" {
+			if diff := cmp.Diff(tt.want, SpreadOf(tt.values)); diff != "" {
 				t.Errorf("-want +got\n%s", diff)
 			}
 		})

@@ -42,23 +42,25 @@ type Host struct {
 // DefaultOpTimeout is longer than the server's own timeout.
 const DefaultOpTimeout = 30 * time.Second
 
-func (h *Host) opTimeout() time.Duration {
+// Timeout returns OpTimeout, or DefaultOpTimeout if it is not set.
+func (h *Host) Timeout() time.Duration {
 	if h.OpTimeout > 0 {
 		return h.OpTimeout
 	}
 	return DefaultOpTimeout
 }
 
-func (h *Host) progress(format string, args ...any) {
+// Logf prints a line of progress, if Progress is set.
+func (h *Host) Logf(format string, args ...any) {
 	if h.Progress != nil {
 		h.Progress(format, args...)
 	}
 }
 
-// turnProgress returns a function that reports the turns of a run as progress.
-func (h *Host) turnProgress(run string, turns int) func(string, int, Turn) {
+// TurnProgress returns a function that reports the turns of a run as progress.
+func (h *Host) TurnProgress(run string, turns int) func(string, int, Turn) {
 	return func(subject string, turn int, t Turn) {
-		h.progress("%s: %s, turn %d of %d: %.0f ops/s, p99 %s", run, subject, turn, turns, t.OpsPerSecond, microText(t.Latency.P99))
+		h.Logf("%s: %s, turn %d of %d: %.0f ops/s, p99 %s", run, subject, turn, turns, t.OpsPerSecond, MicroText(t.Latency.P99))
 	}
 }
 
@@ -86,13 +88,13 @@ func (h *Host) scratch() (dir string, remove func() error, err error) {
 	}, nil
 }
 
-// newPrefix returns a name prefix for the documents of one call, so that the call finds and removes
+// NewPrefix returns a name prefix for the documents of one call, so that the call finds and removes
 // only its own.
-func newPrefix() string {
+func NewPrefix() string {
 	var random [4]byte
 	_, _ = rand.Read(random[:]) // It never fails.
 	return "bench-" + hex.EncodeToString(random[:])
 }
 
-// closing runs a clean-up and adds its error to *err.
-func closing(err *error, clean func() error) { *err = errors.Join(*err, clean()) }
+// Closing runs a clean-up and adds its error to *err.
+func Closing(err *error, clean func() error) { *err = errors.Join(*err, clean()) }

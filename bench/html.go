@@ -46,20 +46,20 @@ type htmlPage struct {
 	Others   string
 	Smoke    string
 	Tally    []htmlTally
-	Promises []htmlPromise
+	Goals    []htmlGoal
 	Failures []Failure
 	Runs     []htmlRun
 }
 
-// htmlTally is how many promises were kept, missed or not measured.
+// htmlTally is how many goals were kept, missed or not measured.
 type htmlTally struct {
 	Count       int
 	Text, Class string
 }
 
-// htmlPromise is a promise on the page. If a row has several, the first holds their number in Rows,
+// htmlGoal is a goal on the page. If a row has several, the first holds their number in Rows,
 // and the others omit the row's text.
-type htmlPromise struct {
+type htmlGoal struct {
 	Rows             int
 	Work, Must, Part string
 	Wanted           string
@@ -103,8 +103,8 @@ func (htmlPage) SubjectColumns() []string { return subjectColumns }
 func (r *Report) htmlPage() htmlPage {
 	p := htmlPage{
 		Style: htmltemplate.CSS(pageStyle), Version: r.Version, Started: r.Started.Format("2006-01-02 15:04 MST"),
-		Machine: r.Machine.String(), Command: r.Command, Others: othersText(r.OthersShare), Failures: r.Failures,
-		Tally: tallyOf(r.Promises), Promises: htmlPromises(r.Promises),
+		Machine: r.Machine.String(), Command: r.Command, Others: OthersText(r.OthersShare), Failures: r.Failures,
+		Tally: tallyOf(r.Goals), Goals: htmlGoals(r.Goals),
 	}
 	if r.Smoke {
 		p.Smoke = smokeText
@@ -120,24 +120,24 @@ func (r *Report) htmlPage() htmlPage {
 	return p
 }
 
-func tallyOf(promises []Promise) []htmlTally {
-	met, missed, absent := tallyPromises(promises)
+func tallyOf(goals []Goal) []htmlTally {
+	met, missed, absent := tallyGoals(goals)
 	tallies := []htmlTally{{met, "met", "met"}, {missed, "missed", "missed"}, {absent, "not measured", "absent"}}
 	return slices.DeleteFunc(tallies, func(t htmlTally) bool { return t.Count == 0 })
 }
 
-func htmlPromises(promises []Promise) []htmlPromise {
-	var rows []htmlPromise
+func htmlGoals(goals []Goal) []htmlGoal {
+	var rows []htmlGoal
 	first := 0
-	for i, p := range promises {
-		row := htmlPromise{
+	for i, p := range goals {
+		row := htmlGoal{
 			Part: p.Part, Wanted: p.wantedText(), Value: p.valueText(), Spread: spreadText(p.Spread, p.Unit),
 			Verdict: p.verdict(), Class: p.class(), Beside: p.Beside, Note: p.Note,
 		}
 		if d := p.gauge(); d != nil {
 			row.Gauge = d.html()
 		}
-		if i == 0 || promises[i-1].Work != p.Work {
+		if i == 0 || goals[i-1].Work != p.Work {
 			first = len(rows)
 			row.Work, row.Must = p.Work, p.Must
 		}
@@ -193,13 +193,13 @@ func (r *Run) html() htmlRun {
 func (r *Run) settingsLine() string {
 	var parts []string
 	if r.Clients > 0 && len(r.Subjects) > 0 {
-		parts = append(parts, countText(r.Clients, "client"))
+		parts = append(parts, CountText(r.Clients, "client"))
 	}
 	if r.Turns > 0 {
 		parts = append(parts, r.turnsText())
 	}
 	parts = append(parts, r.settingsTexts()...)
-	if text := othersText(r.OthersShare); text != "" {
+	if text := OthersText(r.OthersShare); text != "" {
 		parts = append(parts, text)
 	}
 	return strings.Join(parts, " · ")
@@ -208,11 +208,11 @@ func (r *Run) settingsLine() string {
 // cells returns the values for subjectColumns.
 func (s *SubjectReport) cells() []string {
 	rate := s.OpsPerSecond
-	return append([]string{numberText(rate.Median), numberText(rate.Min) + "–" + numberText(rate.Max)}, s.costCells()...)
+	return append([]string{NumberText(rate.Median), NumberText(rate.Min) + "–" + NumberText(rate.Max)}, s.costCells()...)
 }
 
 func (f Figure) html() htmlFigure {
-	h := htmlFigure{Name: f.Name, Value: valueText(f.Value, f.Unit), Spread: spreadText(f.Spread, f.Unit), Note: f.Note}
+	h := htmlFigure{Name: f.Name, Value: ValueText(f.Value, f.Unit), Spread: spreadText(f.Spread, f.Unit), Note: f.Note}
 	var wanted []string
 	met := true
 	if f.Least != nil {

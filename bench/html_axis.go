@@ -113,8 +113,8 @@ func percentileAxis(most float64) axis {
 // nines returns the position of a quantile on a percentileAxis.
 func nines(q float64) float64 { return -math.Log10(1 - q) }
 
-// numberText formats v with at least three digits and with thousands separators.
-func numberText(v float64) string {
+// NumberText formats v with at least three digits and with thousands separators.
+func NumberText(v float64) string {
 	size := math.Abs(v)
 	switch {
 	case size >= 999.5:
@@ -152,13 +152,13 @@ func thousands(digits string) string {
 // roundText is numberText without trailing zeros after the point.
 func roundText(v float64) string {
 	if math.Abs(v) >= 1000 {
-		return numberText(v)
+		return NumberText(v)
 	}
 	return strconv.FormatFloat(v, 'g', 4, 64)
 }
 
-// valueText formats a value with its unit.
-func valueText(v float64, unit string) string {
+// ValueText formats a value with its unit.
+func ValueText(v float64, unit string) string {
 	switch unit {
 	case "s":
 		return timeText(v * 1e6)
@@ -167,12 +167,12 @@ func valueText(v float64, unit string) string {
 	case "us", "µs":
 		return timeText(v)
 	case "bytes":
-		return numberText(v/(1<<20)) + " MiB"
+		return NumberText(v/(1<<20)) + " MiB"
 	case "", "count":
 		return roundText(v)
 	case "/s":
-		return numberText(v) + "/s"
-	case unitYesNo:
+		return NumberText(v) + "/s"
+	case UnitYesNo:
 		return yesNo(v)
 	}
 	if strings.HasPrefix(unit, "×") {
@@ -181,7 +181,7 @@ func valueText(v float64, unit string) string {
 	if v == math.Trunc(v) {
 		return roundText(v) + " " + unit
 	}
-	return numberText(v) + " " + unit
+	return NumberText(v) + " " + unit
 }
 
 func yesNo(v float64) string {
@@ -196,7 +196,7 @@ func timeText(us float64) string {
 	if us == 0 {
 		return "0"
 	}
-	return microText(us)
+	return MicroText(us)
 }
 
 // spreadText is "(low–high)", or nothing.
@@ -204,7 +204,7 @@ func spreadText(s *Spread, unit string) string {
 	if s == nil || s.Min == s.Max {
 		return ""
 	}
-	low, high := valueText(s.Min, unit), valueText(s.Max, unit)
+	low, high := ValueText(s.Min, unit), ValueText(s.Max, unit)
 	for _, suffix := range []string{" " + unit, "/s"} {
 		// If both have the same unit, write it only once.
 		if strings.HasSuffix(low, suffix) && strings.HasSuffix(high, suffix) {

@@ -105,7 +105,7 @@ func latencyPlot(subjects []SubjectReport, classes []string) *plot {
 				continue
 			}
 			us := micros(s.Histogram.Quantile(q))
-			c.marks = append(c.marks, mark{nines(q), us, fmt.Sprintf("%s, %g %%: %s", s.Name, q*100, microText(us))})
+			c.marks = append(c.marks, mark{nines(q), us, fmt.Sprintf("%s, %g %%: %s", s.Name, q*100, MicroText(us))})
 		}
 		most = max(most, end)
 		curves = append(curves, c)
@@ -193,20 +193,20 @@ func ratesPlot(subjects []SubjectReport, classes []string) *plot {
 		middle := top + 22 + barHeight/2
 		spread := s.OpsPerSecond
 		d.text("name", "start", left, top+15, s.Name)
-		d.text("number", "end", right, top+15, fmt.Sprintf("%s/s %s", numberText(spread.Median), spreadText(&spread, "/s")))
+		d.text("number", "end", right, top+15, fmt.Sprintf("%s/s %s", NumberText(spread.Median), spreadText(&spread, "/s")))
 		d.rect("bar "+classes[i], left, middle-barHeight/2, place(spread.Median)-left, barHeight)
 		d.line("whisker", place(spread.Min), middle, place(spread.Max), middle)
 		for n, t := range s.Turns {
-			d.dot("turn", place(t.OpsPerSecond), middle, 3, fmt.Sprintf("%s, turn %d: %s/s", s.Name, n+1, numberText(t.OpsPerSecond)))
+			d.dot("turn", place(t.OpsPerSecond), middle, 3, fmt.Sprintf("%s, turn %d: %s/s", s.Name, n+1, NumberText(t.OpsPerSecond)))
 		}
 	}
 	d.line("axis", left, plotTop, left, bottom)
 	return &plot{Title: "Throughput", SVG: d.html(), Note: "Higher is better. Bar: median of the turns. Dots: each turn, from lowest to highest."}
 }
 
-// gauge draws a promise. The target is in the middle, better values are to the right, and each half
+// gauge draws a goal. The target is in the middle, better values are to the right, and each half
 // spans a factor of four.
-func (p *Promise) gauge() *drawing {
+func (p *Goal) gauge() *drawing {
 	const width, height, reach = 150.0, 22.0, 4.0
 	target := p.target()
 	if p.Value == nil || target == nil || *target == 0 {

@@ -37,7 +37,7 @@ func pageReport() *Report {
 	}, Run{Name: "empty", Kind: KindExperiment})
 	r.Failures = []Failure{{Step: "watch", Error: "went <wrong>"}}
 	two, half, zero, wanted, none := 2.0, 0.5, 0.0, 1.0, 0.0
-	r.Promises = []Promise{
+	r.Goals = []Goal{
 		{Work: "put", Must: "1 × etcd", Part: "64 clients", AtLeast: &wanted, Unit: "×", Value: &two, Spread: &Spread{1.5, 2, 9}, Met: true},
 		{Work: "put", Must: "1 × etcd", Part: "256 clients", AtLeast: &wanted, Unit: "×", Value: &half, Note: "bounded by <this>"},
 		{Work: "failed", Must: "none", AtMost: &none, Value: &zero, Met: true},
@@ -164,9 +164,9 @@ func TestValueText(t *testing.T) {
 	}{
 		{0.0123, "s", "12.3 ms"}, {1.5, "s", "1.50 s"}, {0, "ms", "0"}, {250, "ms", "250 ms"}, {3 << 20, "bytes", "3.00 MiB"},
 		{0.4263, "×", "0.43 ×"}, {0.0043, "×", "0.0043 ×"}, {12345.6, "/s", "12,346/s"}, {0.71, "%", "0.71 %"}, {1234567, "", "1,234,567"},
-		{-1234, "", "-1,234"}, {33.2, "MB", "33.2 MB"}, {2, "writes", "2 writes"}, {12.5, "%", "12.5 %"}, {1, unitYesNo, "yes"}, {0, unitYesNo, "no"},
+		{-1234, "", "-1,234"}, {33.2, "MB", "33.2 MB"}, {2, "writes", "2 writes"}, {12.5, "%", "12.5 %"}, {1, UnitYesNo, "yes"}, {0, UnitYesNo, "no"},
 	} {
-		if got := valueText(c.value, c.unit); got != c.want {
+		if got := ValueText(c.value, c.unit); got != c.want {
 			t.Errorf("%g %s: got %q, want %q", c.value, c.unit, got, c.want)
 		}
 	}

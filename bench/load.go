@@ -115,7 +115,7 @@ func runTurn(ctx context.Context, s *Subject, l Load, atStart, atEnd func()) (*t
 			group.Go(func() { w.run(ctx) })
 		}
 	}
-	if pause(ctx, time.Until(begin)) == nil {
+	if Pause(ctx, time.Until(begin)) == nil {
 		atStart()
 	}
 	group.Wait()
@@ -188,7 +188,7 @@ func (w *worker) run(ctx context.Context) {
 				return
 			}
 			w.tally.add(err)
-			if pause(ctx, errorPause) != nil {
+			if Pause(ctx, errorPause) != nil {
 				return
 			}
 			continue

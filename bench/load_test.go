@@ -30,7 +30,7 @@ func subjectOf(name string, do func(ctx context.Context, began time.Time) error)
 var shortLoad = Load{Clients: 4, Warmup: 5 * time.Millisecond, Duration: 60 * time.Millisecond}
 
 func idle(d time.Duration) func(context.Context, time.Time) error {
-	return func(ctx context.Context, _ time.Time) error { return pause(ctx, d) }
+	return func(ctx context.Context, _ time.Time) error { return Pause(ctx, d) }
 }
 
 func TestTurn(t *testing.T) {
@@ -62,7 +62,7 @@ func TestTurnWaitsForSlow(t *testing.T) {
 	s, _ := subjectOf("a", func(ctx context.Context, began time.Time) error {
 		d := time.Millisecond
 		once.Do(func() { d = slow })
-		return pause(ctx, d)
+		return Pause(ctx, d)
 	})
 	load := shortLoad
 	load.Warmup = 0
@@ -88,9 +88,9 @@ func TestTurnWarmup(t *testing.T) {
 			return errors.New("refused")
 		}
 		if began.Sub(begin) < load.Warmup {
-			return pause(ctx, time.Millisecond)
+			return Pause(ctx, time.Millisecond)
 		}
-		return pause(ctx, time.Until(begin.Add(time.Second)))
+		return Pause(ctx, time.Until(begin.Add(time.Second)))
 	})
 	result, err := runTurn(t.Context(), s, load, func() {}, func() {})
 	if err != nil {
@@ -154,7 +154,7 @@ func TestRunTakesTurns(t *testing.T) {
 	for i, turn := range run.Subjects[0].Turns {
 		want = append(want, turn.OpsPerSecond/run.Subjects[1].Turns[i].OpsPerSecond)
 	}
-	if got := ratio.Spread; got != spreadOf(want) {
+	if got := ratio.Spread; got != SpreadOf(want) {
 		t.Errorf("got spread %+v, want that of %v", got, want)
 	}
 }
@@ -176,19 +176,19 @@ func TestRunGuards(t *testing.T) {
 			if calls.Add(1)%3 == 0 {
 				return errors.New("refused")
 			}
-			return pause(ctx, time.Millisecond)
+			return Pause(ctx, time.Millisecond)
 		}, nil, 0, "errors, 0 allowed: refused"},
 		{"ok_errors_allowed", func(ctx context.Context, _ time.Time) error {
 			if calls.Add(1)%3 == 0 {
 				return errors.New("refused")
 			}
-			return pause(ctx, time.Millisecond)
+			return Pause(ctx, time.Millisecond)
 		}, nil, 1 << 40, ""},
 		{"err_wrong_is_never_allowed", func(ctx context.Context, _ time.Time) error {
 			if calls.Add(1)%3 == 0 {
-				return fmt.Errorf("later: %w", wrongf("GET /x", "old"))
+				return fmt.Errorf("later: %w", Wrongf("GET /x", "old"))
 			}
-			return pause(ctx, time.Millisecond)
+			return Pause(ctx, time.Millisecond)
 		}, nil, 1 << 40, "wrong answers: later: wrong answer to GET /x: old"},
 		{"err_verify", idle(time.Millisecond), func(context.Context) error { return errors.New("lost") }, 0, "verify a: lost"},
 	}

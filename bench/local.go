@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Local is a group of servers on loopback: a control plane, an etcd or a plain server. Each node is
@@ -21,10 +24,10 @@ type Local struct {
 // readyTimeout is the timeout of one readiness check.
 const readyTimeout = 5 * time.Second
 
-// startLocal starts nodes with their data and logs in dir, and waits until each is ready. The first
+// StartLocal starts nodes with their data and logs in dir, and waits until each is ready. The first
 // is the seed that the others join.
-func (h *Host) startLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
-	h.progress("starting %s", countText(nodes, "node"))
+func (h *Host) StartLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
+	h.Logf("starting %s", CountText(nodes, "node"))
 	l := new(Local)
 	if err := l.start(ctx, h, nodes, dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("start a cluster of %d: %w", nodes, err), l.Close())
@@ -107,12 +110,12 @@ func (h *Host) startNode(ctx context.Context, parent string, i, nodes int, seed 
 const readyPath = "/readyz"
 
 func isReady(ctx context.Context, addr string) bool {
-	return get(ctx, addr, readyTimeout, readyPath, nil) == nil
+	return Get(ctx, addr, readyTimeout, readyPath, nil) == nil
 }
 
 // leader returns the node that leads the control plane.
 func (l *Local) leader(ctx context.Context, timeout time.Duration) (*child, error) {
-	addrs, err := Route(ctx, l.Addrs(), viaLeader, timeout)
+	addrs, err := Route(ctx, l.Addrs(), ViaLeader, timeout)
 	if err != nil {
 		return nil, fmt.Errorf("find the leader: %w", err)
 	}
@@ -149,14 +152,63 @@ func (l *Local) Close() error {
 	return errors.Join(errs...)
 }
 
+// Restart kills all nodes, and starts them again with the same addresses of the API.
+func (l *Local) Restart(ctx context.Context) (err error) {
+	for _, node := range l.nodes {
+		err = errors.Join(err, node.kill())
+	}
+	var starting errgroup.Group
+	for i, node := range l.nodes {
+		starting.Go(func() error {
+			cfg := node.cfg
+			cfg.args = slices.Concat(cfg.args, []string{"--http-addr", node.ready.HTTPAddr})
+			started, err := startChild(ctx, cfg)
+			if err == nil {
+				l.nodes[i] = started
+			}
+			return err
+		})
+	}
+	if err = errors.Join(err, starting.Wait()); err != nil {
+		return err
+	}
+	return l.awaitOK(ctx, readyPath)
+}
+
+// Throttle stops node number i (from 0) whenever it has used more than a share of a processor, until ctx
+// ends. A control group does the same, but only root may create one.
+func (l *Local) Throttle(ctx context.Context, i int, share float64) error {
+	c := l.nodes[i]
+	process, began := c.cmd.Process, time.Now()
+	defer func() { _ = process.Signal(syscall.SIGCONT) }() // it may have exited
+	before, err := readCPU(process.Pid)
+	for used := before; err == nil && Pause(ctx, clockTick) == nil; used, err = readCPU(process.Pid) {
+		signal := syscall.SIGCONT
+		if (used - before).Seconds() > share*time.Since(began).Seconds() {
+			signal = syscall.SIGSTOP
+		}
+		if err := process.Signal(signal); err != nil {
+			return fmt.Errorf("throttle %s: %w", c.cfg.name, err)
+		}
+	}
+	return err
+}
+
+// The routes into a control plane.
+const (
+	ViaAll      = "all"
+	ViaLeader   = "leader"
+	ViaFollower = "follower"
+)
+
 // Vias are the valid values for the via argument of Route.
-var Vias = []string{"all", "leader", "follower"}
+var Vias = []string{ViaAll, ViaLeader, ViaFollower}
 
 // Route returns the addresses in addrs that a load should use: all, the leader's, or the
 // followers'. It asks the control plane for the roles. It cannot identify members that are reached
 // at addresses other than the advertised ones.
 func Route(ctx context.Context, addrs []string, via string, timeout time.Duration) ([]string, error) {
-	if via != viaLeader && via != viaFollower {
+	if via != ViaLeader && via != ViaFollower {
 		return routeToAll(addrs, via)
 	}
 	members, err := Members(ctx, addrs[0], timeout)
@@ -165,7 +217,7 @@ func Route(ctx context.Context, addrs []string, via string, timeout time.Duratio
 	}
 	var chosen []string
 	for _, m := range members {
-		if (m.Role == "leader") == (via == viaLeader) {
+		if (m.Role == "leader") == (via == ViaLeader) {
 			for _, addr := range addrs {
 				if plain, _ := withoutToken(addr); plain == m.HTTPAddr {
 					chosen = append(chosen, addr)
@@ -185,7 +237,7 @@ func Route(ctx context.Context, addrs []string, via string, timeout time.Duratio
 
 // routeToAll is the route for a via that names no role.
 func routeToAll(addrs []string, via string) ([]string, error) {
-	if via != "" && via != viaAll {
+	if via != "" && via != ViaAll {
 		return nil, fmt.Errorf("via %q is not one of %s", via, strings.Join(Vias, ", "))
 	}
 	return addrs, nil

@@ -17,7 +17,7 @@ type MemoryOptions struct {
 	Rest time.Duration
 }
 
-// DefaultMemoryOptions returns the options that the promise refers to. The run takes 45 seconds.
+// DefaultMemoryOptions returns the options that the goal refers to. The run takes 45 seconds.
 func DefaultMemoryOptions() MemoryOptions {
 	return MemoryOptions{
 		Nodes: 1, Packages: 100_000, Bytes: 2 << 10, Rest: 5 * time.Second,
@@ -35,22 +35,23 @@ func SmokeMemoryOptions() MemoryOptions {
 // Validate implements Experiment.
 func (o MemoryOptions) Validate() error {
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Packages, 1, 10_000_000-1),
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of packages", o.Packages, 1, 10_000_000-1),
 		longEnough("rest", o.Rest), o.Reads.Validate(), validSize(o.Bytes))
 }
 
-// memoryPromise is the promised limit on the largest node's resident memory without mapped files,
+// MemoryGoal is the promised limit on the largest node's resident memory without mapped files,
 // in MiB.
-const memoryPromise = 256
+const MemoryGoal = 256
 
-func (o MemoryOptions) describe() Run {
-	return newRun("memory, "+countText(o.Nodes, "node")+", "+countText(o.Packages, "package"), o.Reads, 1,
-		settings(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
+// Describe implements Experiment.
+func (o MemoryOptions) Describe() Run {
+	return newRun("memory, "+CountText(o.Nodes, "node")+", "+CountText(o.Packages, "package"), o.Reads, 1,
+		SettingsOf(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
 }
 
-// measure records the memory of nodes that hold many packages: after they were stored, after reads,
+// Measure records the memory of nodes that hold many packages: after they were stored, after reads,
 // and after a rest.
-func (o MemoryOptions) measure(ctx context.Context, x *experiment) error {
+func (o MemoryOptions) Measure(ctx context.Context, x *Trial) error {
 	p, err := x.startPlane(ctx, o.Nodes, o.Packages, o.Bytes)
 	if err != nil {
 		return err
@@ -58,8 +59,8 @@ func (o MemoryOptions) measure(ctx context.Context, x *experiment) error {
 	var most, peak float64
 	var points [][2]float64
 	sample := func(running context.Context) error {
-		for began := time.Now(); pause(running, 100*time.Millisecond) == nil; {
-			if anonymous, _, err := memoryNow(p.Processes()); err == nil {
+		for began := time.Now(); Pause(running, 100*time.Millisecond) == nil; {
+			if anonymous, _, err := MemoryNow(p.Processes()); err == nil {
 				peak, points = max(peak, anonymous), append(points, [2]float64{time.Since(began).Seconds(), anonymous})
 			}
 		}
@@ -67,33 +68,33 @@ func (o MemoryOptions) measure(ctx context.Context, x *experiment) error {
 	}
 	note := func(when string) func(context.Context) error {
 		return func(context.Context) error {
-			anonymous, resident, err := memoryNow(p.Processes())
+			anonymous, resident, err := MemoryNow(p.Processes())
 			most = max(most, anonymous)
-			x.figure(Figure{Name: "memory without mapped files, " + when, Value: anonymous, Unit: "MiB"})
-			x.figure(Figure{Name: "resident with mapped files, " + when, Value: resident, Unit: "MiB"})
+			x.AddFigure(Figure{Name: "memory without mapped files, " + when, Value: anonymous, Unit: "MiB"})
+			x.AddFigure(Figure{Name: "resident with mapped files, " + when, Value: resident, Unit: "MiB"})
 			return err
 		}
 	}
 	fill := func(ctx context.Context) error { return p.fill(ctx, o.Packages) }
 	reads := x.record(p.subject("get, while memory is measured", p.docs.gets(o.Packages)), o.Reads)
-	rest := func(ctx context.Context) error { return pause(ctx, o.Rest) }
-	err = alongside(ctx, sample, func() error {
-		return inOrder(ctx, fill, note("packages stored"), reads.turn, note("after reads"), rest, note("after a rest"))
+	rest := func(ctx context.Context) error { return Pause(ctx, o.Rest) }
+	err = Alongside(ctx, sample, func() error {
+		return InOrder(ctx, fill, note("packages stored"), reads.turn, note("after reads"), rest, note("after a rest"))
 	})
 	if err != nil {
 		return err
 	}
-	x.figure(Figure{Name: "memory without mapped files, at any time", Value: max(most, peak), Unit: "MiB", Note: "looked at ten times a second"})
-	x.figure(Figure{
-		Name: "memory without mapped files, largest", Value: most, Unit: "MiB", Most: promised(memoryPromise),
+	x.AddFigure(Figure{Name: "memory without mapped files, at any time", Value: max(most, peak), Unit: "MiB", Note: "looked at ten times a second"})
+	x.AddFigure(Figure{
+		Name: "memory without mapped files, largest", Value: most, Unit: "MiB", Most: Bound(MemoryGoal),
 		Note: "of the largest node: packages stored, after reads, after a rest",
 	})
 	x.series("memory without mapped files", "MiB", points)
 	return p.verify(ctx)
 }
 
-// memoryNow returns the current memory of the largest process, in MiB.
-func memoryNow(processes []Process) (anonymous, resident float64, err error) {
+// MemoryNow returns the current memory of the largest process, in MiB.
+func MemoryNow(processes []Process) (anonymous, resident float64, err error) {
 	usage := sampleUsage(processes)
 	for _, p := range usage.processes {
 		if !p.known {

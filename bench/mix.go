@@ -15,7 +15,7 @@ type mix struct {
 
 // newMix completes s with clients that choose between the two sessions from open, and lets w watch
 // its turns.
-func (o MixedOptions) newMix(x *experiment, s *Subject, w *watching, open func(i int) (read, write Session)) *mix {
+func (o MixedOptions) newMix(x *Trial, s *Subject, w *watching, open func(i int) (read, write Session)) *mix {
 	m, latency := &mix{recorder: x.record(s, o.Mix), watching: w}, new(mixLatency)
 	s.Open = func(i int) Session {
 		session := &mixedSession{random: newRand(i), writePercent: o.WritePercent, from: time.Now().Add(o.Mix.Warmup), all: latency}
@@ -33,17 +33,17 @@ func (o MixedOptions) newMix(x *experiment, s *Subject, w *watching, open func(i
 }
 
 // mixOprc returns the mix for a control plane.
-func (o MixedOptions) mixOprc(x *experiment, name string, p *plane, changes *watchChanges) *mix {
+func (o MixedOptions) mixOprc(x *Trial, name string, p *plane, changes *watchChanges) *mix {
 	gets := p.docs.gets(o.Documents)
 	s := &Subject{Name: name, Labels: map[string]string{"workload": "mixed"}, Processes: p.Processes()}
 	return o.newMix(x, s, p.watch(changes, o.Watchers, o.Limit), func(i int) (read, write Session) {
 		c := p.connect(i) // One client has one connection.
-		return &httpSession{connection: c, op: gets.open(i)}, &changeSession{connection: c, changer: changes.changer(i, o.Mix.Clients)}
+		return &httpSession{Connection: c, op: gets.open(i)}, &changeSession{Connection: c, changer: changes.changer(i, o.Mix.Clients)}
 	})
 }
 
 // mixEtcd returns the mix for an etcd.
-func (o MixedOptions) mixEtcd(x *experiment, p *etcdPlane) *mix {
+func (o MixedOptions) mixEtcd(x *Trial, p *etcdPlane) *mix {
 	gets, puts := p.gets(EtcdName), p.puts(EtcdName, o.Mix.Clients)
 	s := &Subject{Name: EtcdName, Labels: map[string]string{"workload": "mixed", "target": EtcdName}, Processes: p.Processes()}
 	return o.newMix(x, s, p.watch(o.Watchers, o.Limit), func(i int) (read, write Session) { return gets.Open(i), puts.Open(i) })

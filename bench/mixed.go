@@ -63,23 +63,24 @@ func (o MixedOptions) Validate() error {
 		err = errors.Join(err, fmt.Errorf("rate is %g rollouts per second, must be more than 0 and at most 1000", o.RolloutRate))
 	}
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Documents, max(1, o.Mix.Clients), 1_000_000),
-		within("percentage of writes", o.WritePercent, 1, 99), within("number of watchers", o.Watchers, 1, 10_000),
-		within("number of turns", o.Turns, 1, 1000), within("number of deployments", o.Rollouts.Deployments, 1, 1000),
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of packages", o.Documents, max(1, o.Mix.Clients), 1_000_000),
+		CheckRange("percentage of writes", o.WritePercent, 1, 99), CheckRange("number of watchers", o.Watchers, 1, 10_000),
+		CheckRange("number of turns", o.Turns, 1, 1000), CheckRange("number of deployments", o.Rollouts.Deployments, 1, 1000),
 		longEnough("limit", o.Limit), o.Mix.Validate(), o.Rollouts.Validate(), err)
 }
 
-// The promises for the mix: its throughput relative to etcd, the 99th percentile of its reads
+// The goals for the mix: its throughput relative to etcd, the 99th percentile of its reads
 // relative to etcd, and the fraction of its throughput that remains during rollouts.
 const (
-	mixedPromise        = 2
-	mixedReadsPromise   = 1
-	mixedRolloutPromise = 0.8
+	MixedGoal        = 2
+	MixedReadsGoal   = 1
+	MixedRolloutGoal = 0.8
 )
 
-func (o MixedOptions) describe() Run {
-	name := "mixed load, " + countText(o.Nodes, "node") + ", " + countText(o.Mix.Clients, "client") + ", " + countText(o.Watchers, "watcher")
-	return newRun(name, o.Mix, o.Turns, settings(map[string]any{
+// Describe implements Experiment.
+func (o MixedOptions) Describe() Run {
+	name := "mixed load, " + CountText(o.Nodes, "node") + ", " + CountText(o.Mix.Clients, "client") + ", " + CountText(o.Watchers, "watcher")
+	return newRun(name, o.Mix, o.Turns, SettingsOf(map[string]any{
 		"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes, "write_percent": o.WritePercent, "watchers": o.Watchers,
 		"clusters": o.Rollouts.Clusters, "deployments": o.Rollouts.Deployments, "rollout_rate": o.RolloutRate,
 	}))
@@ -91,12 +92,12 @@ func (o MixedOptions) changes() int {
 	return mostChanges(o.Mix, 2*o.Turns)
 }
 
-// measure records reads, writes and watchers together, compares them with an etcd under the same
+// Measure records reads, writes and watchers together, compares them with an etcd under the same
 // load, and then measures them during rollouts. It fails if a read misses a write that was
 // acknowledged before it began, if a watcher does not get each change once and in order, or if the
 // clusters do not hold what was deployed.
-func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
-	members, err := x.start(ctx, x.host.startEtcd, o.Nodes)
+func (o MixedOptions) Measure(ctx context.Context, x *Trial) error {
+	members, err := x.Start(ctx, x.Host.StartEtcd, o.Nodes)
 	if err != nil {
 		return err
 	}
@@ -124,27 +125,27 @@ func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
 		}
 	}
 	o.figures(x, ours, theirs, rolling, rolls.rates)
-	return inOrder(ctx, etcd.docs.verify, p.verify)
+	return InOrder(ctx, etcd.docs.verify, p.verify)
 }
 
 // figures reports the results of the turns.
-func (o MixedOptions) figures(x *experiment, ours, theirs, rolling *mix, rates []float64) {
+func (o MixedOptions) figures(x *Trial, ours, theirs, rolling *mix, rates []float64) {
 	mixed := fmt.Sprintf("%d %% gets, linearizable, and %d %% puts of any of %d packages, which %s watch",
-		100-o.WritePercent, o.WritePercent, o.Documents, countText(o.Watchers, "stream"))
-	x.median(Figure{Name: "operations, over those of etcd", Unit: "×", Least: promised(mixedPromise), Note: mixed}, ratios(ours.rates(), theirs.rates()))
-	x.median(Figure{Name: "p99 of a get, over that of etcd", Unit: "×", Most: promised(mixedReadsPromise)}, ratios(ours.reads, theirs.reads))
-	x.median(Figure{
-		Name: "operations while deployments are rolled out, over those without", Unit: "×", Least: promised(mixedRolloutPromise),
+		100-o.WritePercent, o.WritePercent, o.Documents, CountText(o.Watchers, "stream"))
+	x.AddMedian(Figure{Name: "operations, over those of etcd", Unit: "×", Least: Bound(MixedGoal), Note: mixed}, Ratios(ours.rates(), theirs.rates()))
+	x.AddMedian(Figure{Name: "p99 of a get, over that of etcd", Unit: "×", Most: Bound(MixedReadsGoal)}, Ratios(ours.reads, theirs.reads))
+	x.AddMedian(Figure{
+		Name: "operations while deployments are rolled out, over those without", Unit: "×", Least: Bound(MixedRolloutGoal),
 		Note: "of the control plane alone: etcd deploys nothing",
-	}, ratios(rolling.rates(), ours.rates()))
-	x.median(Figure{Name: "deployments changed meanwhile", Unit: "/s", Note: fmt.Sprintf("each with %s, which were replaced", countText(o.Rollouts.UnitsEach, "unit"))}, rates)
-	x.figure(Figure{Name: "watchers that lost changes", Value: float64(ours.lost + theirs.lost + rolling.lost), Unit: "watchers", Most: promised(0)})
+	}, Ratios(rolling.rates(), ours.rates()))
+	x.AddMedian(Figure{Name: "deployments changed meanwhile", Unit: "/s", Note: fmt.Sprintf("each with %s, which were replaced", CountText(o.Rollouts.UnitsEach, "unit"))}, rates)
+	x.AddFigure(Figure{Name: "watchers that lost changes", Value: float64(ours.lost + theirs.lost + rolling.lost), Unit: "watchers", Most: Bound(0)})
 	for _, m := range []struct {
 		*mix
 		of string
 	}{{ours, ""}, {theirs, " of etcd"}, {rolling, " while deployments are rolled out"}} {
-		x.median(Figure{Name: "p99 of a get" + m.of, Unit: "ms"}, m.reads)
-		x.median(Figure{Name: "p99 of a put" + m.of, Unit: "ms"}, m.writes)
-		x.median(Figure{Name: "p99 delay of a change" + m.of, Unit: "ms"}, m.delays)
+		x.AddMedian(Figure{Name: "p99 of a get" + m.of, Unit: "ms"}, m.reads)
+		x.AddMedian(Figure{Name: "p99 of a put" + m.of, Unit: "ms"}, m.writes)
+		x.AddMedian(Figure{Name: "p99 delay of a change" + m.of, Unit: "ms"}, m.delays)
 	}
 }

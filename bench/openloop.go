@@ -44,7 +44,7 @@ func (s *schedule) at(i int64) time.Time {
 func (s *schedule) run(ctx context.Context) {
 	defer close(s.due)
 	for i := range s.count {
-		if !pauseUntil(ctx, s.at(i)) {
+		if !PauseUntil(ctx, s.at(i)) {
 			return
 		}
 		select {

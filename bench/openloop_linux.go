@@ -9,10 +9,10 @@ import (
 // pauseStep bounds how long a pause outlives its context.
 const pauseStep = 20 * time.Millisecond
 
-// pauseUntil waits until t and reports whether ctx is still active. A runtime timer in an idle
+// PauseUntil waits until t and reports whether ctx is still active. A runtime timer in an idle
 // process may fire a millisecond late, which would be charged to the server. A thread that sleeps
 // in the kernel is only tens of microseconds late.
-func pauseUntil(ctx context.Context, t time.Time) bool {
+func PauseUntil(ctx context.Context, t time.Time) bool {
 	for {
 		left := time.Until(t)
 		if ctx.Err() != nil || left <= 0 {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// pauseUntil waits until t and reports whether ctx is still active.
-func pauseUntil(ctx context.Context, t time.Time) bool {
-	return pause(ctx, time.Until(t)) == nil
+// PauseUntil waits until t and reports whether ctx is still active.
+func PauseUntil(ctx context.Context, t time.Time) bool {
+	return Pause(ctx, time.Until(t)) == nil
 }

@@ -53,7 +53,7 @@ func TestOpenLoopCountsStalls(t *testing.T) {
 		if began.Sub(begin) > 2*openLoad.Warmup {
 			once.Do(func() { d = stall })
 		}
-		return pause(ctx, d)
+		return Pause(ctx, d)
 	})
 	if got := result.latency.Count(); got != 100 {
 		t.Errorf("got %d latencies, want 100", got)
@@ -115,16 +115,16 @@ func TestOpenLoopEndsWithContext(t *testing.T) {
 func TestPauseUntil(t *testing.T) {
 	t.Parallel()
 	until := time.Now().Add(3 * time.Millisecond)
-	if !pauseUntil(t.Context(), until) || time.Now().Before(until) {
+	if !PauseUntil(t.Context(), until) || time.Now().Before(until) {
 		t.Error("returned too early")
 	}
-	if !pauseUntil(t.Context(), until) {
+	if !PauseUntil(t.Context(), until) {
 		t.Error("the past: got false")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
 	defer cancel()
 	began := time.Now()
-	if pauseUntil(ctx, began.Add(time.Hour)) || time.Since(began) > time.Minute {
+	if PauseUntil(ctx, began.Add(time.Hour)) || time.Since(began) > time.Minute {
 		t.Error("outlived its context")
 	}
 }

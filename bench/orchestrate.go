@@ -27,9 +27,9 @@ type OrchestrateOptions struct {
 	// Plan is the load of dry runs, PlanTurns how often it is measured.
 	Plan      Load
 	PlanTurns int
-	// platformSecond, if set, makes the clusters of the platform's kind. It is the real duration of
+	// PlatformSecond, if set, makes the clusters of the platform's kind. It is the real duration of
 	// one of their seconds.
-	platformSecond time.Duration
+	PlatformSecond time.Duration
 }
 
 // DefaultOrchestrateOptions returns options for a run of a few minutes.
@@ -60,19 +60,27 @@ func (o OrchestrateOptions) Validate() error {
 		err = errors.New("limit and quiet must be positive, settle and time to running not negative")
 	}
 	return cmp.Or(
-		within("number of nodes", o.Nodes, 1, 9), within("number of clusters", o.Clusters, 1, 9999),
-		within("number of deployments", o.Deployments, 1, 1_000_000), within("number of units of each deployment", o.UnitsEach, 1, o.Clusters),
-		within("number of turns", o.PlanTurns, 1, 1000), err, o.Plan.Validate())
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of clusters", o.Clusters, 1, 9999),
+		CheckRange("number of deployments", o.Deployments, 1, 1_000_000), CheckRange("number of units of each deployment", o.UnitsEach, 1, o.Clusters),
+		CheckRange("number of turns", o.PlanTurns, 1, 1000), err, o.Plan.Validate())
 }
 
-// units returns the number of units when all deployments are running.
-func (o OrchestrateOptions) units() int { return o.Deployments * o.UnitsEach }
+// Describe returns the head of a run that orchestrates this fleet.
+func (o OrchestrateOptions) Describe(name string, turns int) Run {
+	return Run{
+		Name: name + ", " + CountText(o.Nodes, "node"), Clients: preparers, Turns: turns,
+		Settings: SettingsOf(map[string]any{"clusters": o.Clusters, "deployments": o.Deployments, "units_each": o.UnitsEach}),
+	}
+}
+
+// Units returns the number of units when all deployments are running.
+func (o OrchestrateOptions) Units() int { return o.Deployments * o.UnitsEach }
 
 // The promised maximums: the 99th percentile of a plan for a thousand clusters, in microseconds as
 // a client sees it, and the writes per second while nothing changes.
 const (
-	planPromise   = 10_000
-	writesPromise = 0
+	planGoal   = 10_000
+	WritesGoal = 0
 )
 
 // Orchestrate measures how fast a control plane brings many deployments to many clusters, what it
@@ -85,54 +93,56 @@ func Orchestrate(ctx context.Context, h Host, o OrchestrateOptions) (*Report, er
 	}
 	report := NewReport(h.Version, time.Now())
 	var plans Run
-	run, err := h.conduct(o.describe("orchestrate", 1), func(x *experiment) error {
-		b, err := x.startOrchestration(ctx, o)
+	run, err := h.Conduct(o.Describe("orchestrate", 1), func(x *Trial) error {
+		b, err := x.StartOrchestration(ctx, o)
 		if err != nil {
 			return err
 		}
-		if err := inOrder(ctx, b.deploy, b.keep); err != nil {
+		if err := InOrder(ctx, b.Deploy, b.MeasureRest); err != nil {
 			return err
 		}
-		plans, err = b.plan(ctx)
+		plans, err = b.MeasurePlans(ctx)
 		return err
 	})
-	report.add(run)
-	report.add(plans)
+	report.Add(run)
+	report.Add(plans)
 	return report, err
 }
 
-// orchestration is a control plane with simulated clusters.
-type orchestration struct {
-	*experiment
-	options OrchestrateOptions
-	farm    *Farm
-	local   *Local
-	// secrets is the nodes' crm.secrets_dir on a platform.
-	secrets string
-	// named counts the deployments with named targets, which come on top of those of options.
+// Orchestration is a control plane with simulated clusters.
+type Orchestration struct {
+	*Trial
+	Options OrchestrateOptions
+	Farm    *Farm
+	Local   *Local
+	// Secrets is the nodes' crm.secrets_dir on a platform.
+	Secrets string
+	// named counts the deployments with named targets, which come on top of those of Options.
 	named int
-	// restingCPU is the share of a core that all nodes together took while nothing changed.
-	restingCPU float64
+	// RestingCPU is the share of a core that all nodes together took while nothing changed.
+	RestingCPU float64
 }
 
-func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOptions) (*orchestration, error) {
+// StartOrchestration starts the simulated clusters and the nodes of o, which run until the end of
+// the trial. It does not register the clusters.
+func (x *Trial) StartOrchestration(ctx context.Context, o OrchestrateOptions) (*Orchestration, error) {
 	farm, err := x.startFarm(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	host, secrets := x.host, ""
-	if o.platformSecond > 0 {
-		if secrets, err = farm.writeKubeconfigs(x.dir, o.Clusters); err != nil {
+	host, secrets := x.Host, ""
+	if o.PlatformSecond > 0 {
+		if secrets, err = farm.writeKubeconfigs(x.Dir, o.Clusters); err != nil {
 			return nil, fmt.Errorf("write kubeconfigs: %w", err)
 		}
 		host.Env = append(slices.Clone(host.Env), "CRM_SECRETS_DIR="+secrets)
 	}
-	local, err := x.start(ctx, host.startLocal, o.Nodes)
+	local, err := x.Start(ctx, host.StartLocal, o.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	b, own := &orchestration{experiment: x, options: o, farm: farm, local: local, secrets: secrets}, selfCPU()
-	x.atEnd(func() error {
+	b, own := &Orchestration{Trial: x, Options: o, Farm: farm, Local: local, Secrets: secrets}, selfCPU()
+	x.AtEnd(func() error {
 		b.reportShares(own)
 		return nil
 	})
@@ -141,8 +151,8 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 
 // reportShares says how the processes have shared the machine, because a busy simulator makes the nodes look slow. own is
 // the processor time of this process at the start.
-func (b *orchestration) reportShares(own time.Duration) {
-	sample := sampleUsage(append(b.local.Processes(), b.farm.child.process()))
+func (b *Orchestration) reportShares(own time.Duration) {
+	sample := sampleUsage(append(b.Local.Processes(), b.Farm.child.process()))
 	all := sample.self - own
 	shares := []string{fmt.Sprintf("load and agents %.1f s", all.Seconds())}
 	for _, p := range sample.processes {
@@ -150,55 +160,55 @@ func (b *orchestration) reportShares(own time.Duration) {
 		shares = append(shares, fmt.Sprintf("%s %.1f s and %d MiB", p.name, p.cpu.Seconds(), p.anon>>20))
 	}
 	note := strings.Join(shares, ", ")
-	b.host.progress("processor time with %s: %s", countText(b.options.Clusters, "cluster"), note)
-	b.figure(Figure{Name: "processor time of all processes, " + countText(b.options.Clusters, "cluster"), Value: all.Seconds(), Unit: "s", Note: note})
+	b.Host.Logf("processor time with %s: %s", CountText(b.Options.Clusters, "cluster"), note)
+	b.AddFigure(Figure{Name: "processor time of all processes, " + CountText(b.Options.Clusters, "cluster"), Value: all.Seconds(), Unit: "s", Note: note})
 }
 
-// deploy registers the clusters, creates the deployments, and checks that they run there.
-func (b *orchestration) deploy(ctx context.Context) error {
-	return inOrder(ctx, b.registerClusters, b.converge, b.compare)
+// Deploy registers the clusters, creates the deployments, and checks that they run there.
+func (b *Orchestration) Deploy(ctx context.Context) error {
+	return InOrder(ctx, b.RegisterClusters, b.Converge, b.CheckUnits)
 }
 
-// addr returns the address of the first node, which gets the requests that are not spread.
-func (b *orchestration) addr() string { return b.local.Addrs()[0] }
+// Addr returns the address of the first node, which gets the requests that are not spread.
+func (b *Orchestration) Addr() string { return b.Local.Addrs()[0] }
 
-// connect returns a connection to the first node. It does no I/O.
-func (b *orchestration) connect() *connection { return newConnection(b.addr(), b.host.opTimeout()) }
+// Connect returns a connection to the first node. It does no I/O.
+func (b *Orchestration) Connect() *Connection { return NewConnection(b.Addr(), b.Host.Timeout()) }
 
-// forEach calls fn for 0 to n-1, several at a time, over connections to all nodes.
-func (b *orchestration) forEach(ctx context.Context, n int, fn func(c *connection, i int) error) error {
-	return forEach(ctx, b.local.Addrs(), b.host.opTimeout(), n, fn)
+// ForEach calls fn for 0 to n-1, several at a time, over connections to all nodes.
+func (b *Orchestration) ForEach(ctx context.Context, n int, fn func(c *Connection, i int) error) error {
+	return ForEach(ctx, b.Local.Addrs(), b.Host.Timeout(), n, fn)
 }
 
-// until polls a node until a condition holds or the limit expires. ask checks the condition and
+// Until polls a node until a condition holds or the limit expires. ask checks the condition and
 // describes the progress.
-func (b *orchestration) until(ctx context.Context, what string, every time.Duration, ask func(c *connection) (done bool, progress string, err error)) error {
-	c := b.connect()
-	defer c.close()
-	if err := poll(ctx, b.options.Limit, every, func() (bool, string, error) { return ask(c) }); err != nil {
+func (b *Orchestration) Until(ctx context.Context, what string, every time.Duration, ask func(c *Connection) (done bool, progress string, err error)) error {
+	c := b.Connect()
+	defer c.Close()
+	if err := poll(ctx, b.Options.Limit, every, func() (bool, string, error) { return ask(c) }); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
 }
 
-// registerClusters registers the clusters and waits until all are healthy.
-func (b *orchestration) registerClusters(ctx context.Context) error {
+// RegisterClusters registers the clusters and waits until all are healthy.
+func (b *Orchestration) RegisterClusters(ctx context.Context) error {
 	began := time.Now()
-	err := b.forEach(ctx, b.options.Clusters, func(c *connection, i int) error {
-		_, err := c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(i))
+	err := b.ForEach(ctx, b.Options.Clusters, func(c *Connection, i int) error {
+		_, err := c.Call(ctx, fasthttp.MethodPost, ClustersPath, b.Farm.Document(i))
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("register clusters: %w", err)
 	}
-	b.figure(Figure{Name: "register clusters", Value: float64(b.options.Clusters) / time.Since(began).Seconds(), Unit: "clusters/s"})
-	err = b.until(ctx, "all clusters healthy", 250*time.Millisecond, func(c *connection) (bool, string, error) {
+	b.AddFigure(Figure{Name: "register clusters", Value: float64(b.Options.Clusters) / time.Since(began).Seconds(), Unit: "clusters/s"})
+	err = b.Until(ctx, "all clusters healthy", 250*time.Millisecond, func(c *Connection) (bool, string, error) {
 		var clusters []struct {
 			Health struct {
 				Status string `json:"status"`
 			} `json:"health"`
 		}
-		if err := c.getJSON(ctx, clustersPath, &clusters); err != nil {
+		if err := c.GetJSON(ctx, ClustersPath, &clusters); err != nil {
 			return false, "", err
 		}
 		healthy := 0
@@ -207,18 +217,19 @@ func (b *orchestration) registerClusters(ctx context.Context) error {
 				healthy++
 			}
 		}
-		return healthy == b.options.Clusters, fmt.Sprintf("%d of %d", healthy, b.options.Clusters), nil
+		return healthy == b.Options.Clusters, fmt.Sprintf("%d of %d", healthy, b.Options.Clusters), nil
 	})
 	if err != nil {
 		return err
 	}
-	b.figure(Figure{Name: "all clusters healthy after", Value: time.Since(began).Seconds(), Unit: "s"})
+	b.AddFigure(Figure{Name: "all clusters healthy after", Value: time.Since(began).Seconds(), Unit: "s"})
 	return nil
 }
 
+// The paths of the clusters and the deployments in the API.
 const (
-	clustersPath    = "/api/v1/clusters"
-	deploymentsPath = "/api/v1/deployments"
+	ClustersPath    = "/api/v1/clusters"
+	DeploymentsPath = "/api/v1/deployments"
 )
 
 // orchestrateName is the name of the package, and orchestratePackage the format of its document.
@@ -232,92 +243,93 @@ const orchestratePackage = `{"name":%q,"version":"1","classes":[{"key":"Cart",` 
 const deploymentFormat = `{"key":%q,"package_name":%q,"class_key":"Cart",%s}`
 
 // anywhere lets the control plane choose the clusters.
-func (b *orchestration) anywhere() string {
-	return fmt.Sprintf(`"placement":{"clusters":%d}`, b.options.UnitsEach)
+func (b *Orchestration) anywhere() string {
+	return fmt.Sprintf(`"placement":{"clusters":%d}`, b.Options.UnitsEach)
 }
 
 // deployment is the document of a deployment that may run anywhere.
-func (b *orchestration) deployment(dst []byte, key string) []byte {
+func (b *Orchestration) deployment(dst []byte, key string) []byte {
 	return fmt.Appendf(dst, deploymentFormat, key, orchestrateName, b.anywhere())
 }
 
-func storePackage(ctx context.Context, c *connection, name string) error {
-	if _, err := c.call(ctx, fasthttp.MethodPut, packagesPath+"/"+name, fmt.Appendf(nil, orchestratePackage, name)); err != nil {
+func storePackage(ctx context.Context, c *Connection, name string) error {
+	if _, err := c.Call(ctx, fasthttp.MethodPut, packagesPath+"/"+name, fmt.Appendf(nil, orchestratePackage, name)); err != nil {
 		return fmt.Errorf("store package: %w", err)
 	}
 	return nil
 }
 
-// create creates a deployment. On a platform it gets a package of its own, because a cluster has
+// Create creates a deployment. On a platform it gets a package of its own, because a cluster has
 // room for one data grid of a class.
-func (b *orchestration) create(ctx context.Context, c *connection, key, where string) error {
+func (b *Orchestration) Create(ctx context.Context, c *Connection, key, where string) error {
 	name := orchestrateName
-	if b.options.platformSecond > 0 {
+	if b.Options.PlatformSecond > 0 {
 		name = key
 		if err := storePackage(ctx, c, name); err != nil {
 			return err
 		}
 	}
-	_, err := c.call(ctx, fasthttp.MethodPost, deploymentsPath, fmt.Appendf(nil, deploymentFormat, key, name, where))
+	_, err := c.Call(ctx, fasthttp.MethodPost, DeploymentsPath, fmt.Appendf(nil, deploymentFormat, key, name, where))
 	return err
 }
 
-// converge creates the deployments and waits until all run.
-func (b *orchestration) converge(ctx context.Context) error {
-	c := b.connect()
-	defer c.close()
+// Converge creates the deployments and waits until all run.
+func (b *Orchestration) Converge(ctx context.Context) error {
+	c := b.Connect()
+	defer c.Close()
 	if err := storePackage(ctx, c, orchestrateName); err != nil {
 		return err
 	}
-	before, began := sampleUsage(b.local.Processes()), time.Now()
-	peak, err := peakMemory(ctx, b.local.Processes(), func() error {
-		err := b.forEach(ctx, b.options.Deployments, func(c *connection, i int) error {
-			return b.create(ctx, c, deploymentName(i), b.anywhere())
+	before, began := sampleUsage(b.Local.Processes()), time.Now()
+	peak, err := PeakMemory(ctx, b.Local.Processes(), func() error {
+		err := b.ForEach(ctx, b.Options.Deployments, func(c *Connection, i int) error {
+			return b.Create(ctx, c, DeploymentName(i), b.anywhere())
 		})
 		if err != nil {
 			return fmt.Errorf("create deployments: %w", err)
 		}
-		b.figure(Figure{Name: "deployments accepted", Value: float64(b.options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
-		return b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, running(ctx, deploymentName, 0, b.options.Deployments))
+		b.AddFigure(Figure{Name: "deployments accepted", Value: float64(b.Options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
+		return b.Until(ctx, "all deployments RUNNING", 250*time.Millisecond, AllRunning(ctx, DeploymentName, 0, b.Options.Deployments))
 	})
 	if err != nil {
 		return err
 	}
 	took := time.Since(began)
-	usage := sampleUsage(b.local.Processes())
+	usage := sampleUsage(b.Local.Processes())
 	b.addTurn(Turn{
-		Operations: uint64(b.options.Deployments), Seconds: took.Seconds(), OpsPerSecond: float64(b.options.Deployments) / took.Seconds(),
+		Operations: uint64(b.Options.Deployments), Seconds: took.Seconds(), OpsPerSecond: float64(b.Options.Deployments) / took.Seconds(),
 		Processes: usage.since(before), ClientCPUSeconds: (usage.self - before.self).Seconds(),
 	})
-	b.figure(Figure{Name: "initial convergence", Value: float64(b.options.units()) / took.Seconds(), Unit: "units/s"})
+	b.AddFigure(Figure{Name: "initial convergence", Value: float64(b.Options.Units()) / took.Seconds(), Unit: "units/s"})
 	b.leaderFigures("while converging", usage.since(before), took.Seconds(), peak)
 	return nil
 }
 
 // leaderFigures reports what the leader needed in a period. It takes the busiest and the largest
 // node for the leader, so that an election in that period hides nothing.
-func (b *orchestration) leaderFigures(when string, usages []ProcessUsage, seconds, peak float64) {
+func (b *Orchestration) leaderFigures(when string, usages []ProcessUsage, seconds, peak float64) {
 	if _, most := cpuOf(usages); len(usages) > 0 {
-		b.figure(Figure{Name: "leader CPU " + when, Value: most / seconds, Unit: "of a core"})
-		b.figure(Figure{Name: "leader peak memory " + when, Value: peak, Unit: "MiB", Note: "without mapped files"})
+		b.AddFigure(Figure{Name: "leader CPU " + when, Value: most / seconds, Unit: "of a core"})
+		b.AddFigure(Figure{Name: "leader peak memory " + when, Value: peak, Unit: "MiB", Note: "without mapped files"})
 	}
 }
 
-func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
+// DeploymentName returns the key of deployment number i.
+func DeploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
-// running returns a check whether the deployments from next up to end run. It asks for each by its
+// AllRunning returns a check whether the deployments from next up to end run. It asks for each by its
 // key, and once: a filtered list would cost the node more than the work that is measured.
 //
 // The first read is linearizable, because a follower may not have applied the acknowledged creations
 // yet. After that read it has, and stale reads spare the leader.
-func running(ctx context.Context, key func(int) string, next, end int) func(c *connection) (bool, string, error) {
+func AllRunning(ctx context.Context, key func(int) string, next, end int) func(c *Connection) (bool, string, error) {
 	query := ""
-	return func(c *connection) (bool, string, error) {
+	return func(c *Connection) (bool, string, error) {
 		for ; next < end; next++ {
 			var d struct {
 				Condition string `json:"condition"`
 			}
-			err := c.getJSON(ctx, deploymentsPath+"/"+key(next)+query, &d)
+			err := c.GetJSON(ctx, DeploymentsPath+"/"+key(next)+query, &d)
 			query = "?consistency=stale"
 			if err != nil || d.Condition != "RUNNING" {
 				return false, key(next) + " is " + d.Condition, err
@@ -329,9 +341,9 @@ func running(ctx context.Context, key func(int) string, next, end int) func(c *c
 
 // addTurn reports the deployments as a subject with one turn. It has no latency, because only the
 // total time is measured.
-func (b *orchestration) addTurn(t Turn) {
+func (b *Orchestration) addTurn(t Turn) {
 	subject := SubjectReport{Name: "deployments until RUNNING", Turns: []Turn{t}, Histogram: new(Histogram)}
 	subject.summarize()
-	b.run.TurnSeconds = t.Seconds
-	b.run.Subjects = append(b.run.Subjects, subject)
+	b.Run.TurnSeconds = t.Seconds
+	b.Run.Subjects = append(b.Run.Subjects, subject)
 }

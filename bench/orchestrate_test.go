@@ -98,8 +98,8 @@ func TestCompareUnits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newConnection(answering(t, path, tt.recorded), testTimeout)
-			defer c.close()
+			c := NewConnection(answering(t, path, tt.recorded), testTimeout)
+			defer c.Close()
 			err := compareCluster(t.Context(), c, "a", tt.held)
 			if got := errorText(err); (tt.wrong == "") != (err == nil) || !strings.Contains(got, tt.wrong) {
 				t.Errorf("got %q, want %q", got, tt.wrong)
@@ -156,8 +156,8 @@ func TestFigures(t *testing.T) {
 // TestUntilGivesUp: a wait that times out reports how far it got.
 func TestUntilGivesUp(t *testing.T) {
 	t.Parallel()
-	b := &orchestration{experiment: new(experiment), options: OrchestrateOptions{Limit: 20 * time.Millisecond}, local: &Local{nodes: []*child{{ready: ready{HTTPAddr: "127.0.0.1:1"}}}}}
-	err := b.until(t.Context(), "the sky", time.Millisecond, func(*connection) (bool, string, error) { return false, "half way", nil })
+	b := &Orchestration{Trial: new(Trial), Options: OrchestrateOptions{Limit: 20 * time.Millisecond}, Local: &Local{nodes: []*child{{ready: ready{HTTPAddr: "127.0.0.1:1"}}}}}
+	err := b.Until(t.Context(), "the sky", time.Millisecond, func(*Connection) (bool, string, error) { return false, "half way", nil })
 	if got := errorText(err); !strings.Contains(got, "the sky") || !strings.Contains(got, "half way") {
 		t.Errorf("got %q, want what and how far", got)
 	}
@@ -169,7 +169,7 @@ func TestRunningAsksAFollowerThatLags(t *testing.T) {
 	t.Parallel()
 	const count = 3
 	var linearizable atomic.Int32
-	c := newConnection(serve(t, func(ctx *fasthttp.RequestCtx) {
+	c := NewConnection(serve(t, func(ctx *fasthttp.RequestCtx) {
 		if string(ctx.QueryArgs().Peek("consistency")) != "stale" {
 			linearizable.Add(1)
 		}
@@ -179,8 +179,8 @@ func TestRunningAsksAFollowerThatLags(t *testing.T) {
 		}
 		ctx.SetBodyString(`{"condition":"RUNNING"}`)
 	}), testTimeout)
-	defer c.close()
-	done, state, err := running(t.Context(), deploymentName, 0, count)(c)
+	defer c.Close()
+	done, state, err := AllRunning(t.Context(), DeploymentName, 0, count)(c)
 	if !done || err != nil || linearizable.Load() != 1 {
 		t.Errorf("got %t, %q, %v after %d linearizable reads, want all running after one", done, state, err, linearizable.Load())
 	}

@@ -17,20 +17,20 @@ type plane struct {
 }
 
 // startPlane starts an empty control plane, for at most so many packages of a size.
-func (x *experiment) startPlane(ctx context.Context, nodes, most, bytes int) (*plane, error) {
-	docs, err := newBulk(newPrefix(), most, bytes)
+func (x *Trial) startPlane(ctx context.Context, nodes, most, bytes int) (*plane, error) {
+	docs, err := newBulk(NewPrefix(), most, bytes)
 	if err != nil {
 		return nil, err
 	}
-	local, err := x.start(ctx, x.host.startLocal, nodes)
+	local, err := x.Start(ctx, x.Host.StartLocal, nodes)
 	if err != nil {
 		return nil, err
 	}
-	return &plane{Local: local, host: x.host, addrs: local.Addrs(), docs: docs}, nil
+	return &plane{Local: local, host: x.Host, addrs: local.Addrs(), docs: docs}, nil
 }
 
 // startFilled starts a control plane and stores all its packages.
-func (x *experiment) startFilled(ctx context.Context, nodes, packages, bytes int) (*plane, error) {
+func (x *Trial) startFilled(ctx context.Context, nodes, packages, bytes int) (*plane, error) {
 	p, err := x.startPlane(ctx, nodes, packages, bytes)
 	if err != nil {
 		return nil, err
@@ -43,24 +43,24 @@ func (p *plane) fill(ctx context.Context, count int) error {
 	if count <= p.stored {
 		return nil
 	}
-	p.host.progress("storing %s", countText(count-p.stored, "package"))
+	p.host.Logf("storing %s", CountText(count-p.stored, "package"))
 	began := time.Now()
 	if err := p.docs.fill(ctx, &p.host, p.addrs, p.stored, count); err != nil {
 		return err
 	}
-	p.host.progress("stored %.0f packages/s", float64(count-p.stored)/time.Since(began).Seconds())
+	p.host.Logf("stored %.0f packages/s", float64(count-p.stored)/time.Since(began).Seconds())
 	p.stored = count
 	return nil
 }
 
 // subject turns a workload into a subject whose clients are spread over the nodes.
 func (p *plane) subject(name string, w *Workload) *Subject {
-	return w.Subject(name, p.addrs, p.host.opTimeout(), p.Processes())
+	return w.Subject(name, p.addrs, p.host.Timeout(), p.Processes())
 }
 
 // connect returns the connection of client number i. It does no I/O.
-func (p *plane) connect(i int) *connection {
-	return newConnection(p.addrs[i%len(p.addrs)], p.host.opTimeout())
+func (p *plane) connect(i int) *Connection {
+	return NewConnection(p.addrs[i%len(p.addrs)], p.host.Timeout())
 }
 
 // gets returns a subject that reads the stored packages.

@@ -117,18 +117,18 @@ func (r *recorder) each(value func(Turn) float64) []float64 {
 // rates returns the operations per second of every turn.
 func (r *recorder) rates() []float64 { return r.each(func(t Turn) float64 { return t.OpsPerSecond }) }
 
-// ratios divides values by those of a baseline, turn by turn.
-func ratios(values, baseline []float64) []float64 {
+// Ratios divides values by those of a baseline, turn by turn.
+func Ratios(values, baseline []float64) []float64 {
 	quotients := make([]float64, len(values))
 	for i := range values {
-		quotients[i] = over(values[i], baseline[i])
+		quotients[i] = Quotient(values[i], baseline[i])
 	}
 	return quotients
 }
 
 // losses returns how many percent of the baseline's throughput r lacks, turn by turn.
 func (r *recorder) losses(baseline *recorder) []float64 {
-	percents := ratios(r.rates(), baseline.rates())
+	percents := Ratios(r.rates(), baseline.rates())
 	for i, ratio := range percents {
 		percents[i] = 100 * (1 - ratio)
 	}

@@ -29,8 +29,8 @@ type Report struct {
 	OthersShare *float64 `json:"others_share,omitempty"`
 	Machine     Machine  `json:"machine"`
 	Runs        []Run    `json:"runs"`
-	// Promises are the project's promises with the measured values.
-	Promises []Promise `json:"promises,omitempty"`
+	// Goals are the project's goals with the measured values.
+	Goals []Goal `json:"promises,omitempty"`
 	// Failures lists the steps that failed, and why.
 	Failures []Failure `json:"failures,omitempty"`
 }
@@ -58,8 +58,8 @@ func NewReport(version string, now time.Time) *Report {
 	return &Report{Schema: reportSchema, Version: version, Started: now.UTC().Truncate(time.Second), Machine: thisMachine()}
 }
 
-// add adds a run, unless it measured nothing.
-func (r *Report) add(run Run) {
+// Add adds a run, unless it measured nothing.
+func (r *Report) Add(run Run) {
 	if len(run.Figures)+len(run.Subjects) > 0 {
 		r.Runs = append(r.Runs, run)
 	}
@@ -90,7 +90,7 @@ type Figure struct {
 	Name  string  `json:"name"`
 	Value float64 `json:"value"`
 	Unit  string  `json:"unit"`
-	// Most and Least are the promised maximum and minimum, or nil if there is no such promise.
+	// Most and Least are the promised maximum and minimum, or nil if there is no such goal.
 	Most  *float64 `json:"most,omitempty"`
 	Least *float64 `json:"least,omitempty"`
 	// Spread is the spread over the turns, or nil if there was only one.
@@ -99,8 +99,8 @@ type Figure struct {
 	Note string `json:"note,omitempty"`
 }
 
-// unitYesNo is the unit of a figure that is 1 for yes and 0 for no.
-const unitYesNo = "yes or no"
+// UnitYesNo is the unit of a figure that is 1 for yes and 0 for no.
+const UnitYesNo = "yes or no"
 
 // SubjectReport is one subject of a run.
 type SubjectReport struct {
@@ -166,7 +166,7 @@ func (s *SubjectReport) summarize() {
 			s.AnonymousBytes = max(s.AnonymousBytes, p.AnonymousBytes)
 		}
 	}
-	s.OpsPerSecond = spreadOf(rates)
+	s.OpsPerSecond = SpreadOf(rates)
 	s.Latency = s.Histogram.Latency()
 	if n := float64(operations); n > 0 {
 		s.ServerCPUMicros = server / n * 1e6
@@ -177,7 +177,7 @@ func (s *SubjectReport) summarize() {
 
 // addRatios compares the other subjects with the baseline, if there is one.
 func (r *Run) addRatios(baseline string) {
-	base := r.subject(baseline)
+	base := r.FindSubject(baseline)
 	if baseline == "" || base == nil {
 		return
 	}
@@ -186,6 +186,16 @@ func (r *Run) addRatios(baseline string) {
 			r.Ratios = append(r.Ratios, ratioOf(s, *base))
 		}
 	}
+}
+
+// FindSubject returns the subject with a name, or nil.
+func (r *Run) FindSubject(name string) *SubjectReport {
+	for i := range r.Subjects {
+		if r.Subjects[i].Name == name {
+			return &r.Subjects[i]
+		}
+	}
+	return nil
 }
 
 // WriteJSON writes the report, indented.

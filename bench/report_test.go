@@ -124,7 +124,7 @@ func TestMicroText(t *testing.T) {
 	for us, want := range map[float64]string{
 		0: "-", 1.234: "1.23 µs", 12.34: "12.3 µs", 123.4: "123 µs", 1234: "1.23 ms", 12345: "12.3 ms", 123456: "123 ms", 1234567: "1.23 s",
 	} {
-		if got := microText(us); got != want {
+		if got := MicroText(us); got != want {
 			t.Errorf("%v: got %q, want %q", us, got, want)
 		}
 	}

@@ -25,7 +25,7 @@ type RestartOptions struct {
 	JoinLimit time.Duration
 }
 
-// DefaultRestartOptions returns the options that the promises refer to. The run takes a minute and
+// DefaultRestartOptions returns the options that the goals refer to. The run takes a minute and
 // a half.
 func DefaultRestartOptions() RestartOptions {
 	return RestartOptions{Packages: 100_000, Bytes: 2048, Turns: 3, JoinLimit: 2 * time.Minute}
@@ -42,7 +42,7 @@ func SmokeRestartOptions() RestartOptions {
 // Validate implements Experiment.
 func (o RestartOptions) Validate() error {
 	return errors.Join(
-		within("number of packages", o.Packages, 1, 10_000_000-1), within("number of turns", o.Turns, 1, 1000),
+		CheckRange("number of packages", o.Packages, 1, 10_000_000-1), CheckRange("number of turns", o.Turns, 1, 1000),
 		longEnough("the limit of joining", o.JoinLimit), validSize(o.Bytes))
 }
 
@@ -50,38 +50,39 @@ func (o RestartOptions) Validate() error {
 // ready after a graceful stop or a power loss, until it serves after a stop or a kill, and until a
 // new node is a voter.
 const (
-	readyPromise = 3
-	joinPromise  = 30
+	ReadyGoal = 3
+	joinGoal  = 30
 )
 
-func (o RestartOptions) describe() Run {
+// Describe implements Experiment.
+func (o RestartOptions) Describe() Run {
 	return Run{
-		Name: "restart, " + countText(o.Packages, "package"), Clients: preparers, Turns: o.Turns,
-		Settings: settings(map[string]any{"packages": o.Packages, "bytes": o.Bytes}),
+		Name: "restart, " + CountText(o.Packages, "package"), Clients: preparers, Turns: o.Turns,
+		Settings: SettingsOf(map[string]any{"packages": o.Packages, "bytes": o.Bytes}),
 	}
 }
 
-// measure finds out how long a node with many packages takes to be ready again after a stop, a kill
+// Measure finds out how long a node with many packages takes to be ready again after a stop, a kill
 // and a power loss, and how long a new node takes to join it as a voter. It fails if an
 // acknowledged package is missing or the nodes differ, but never because something is slow.
-func (o RestartOptions) measure(ctx context.Context, x *experiment) (err error) {
-	b := &restarting{experiment: x, options: o}
+func (o RestartOptions) Measure(ctx context.Context, x *Trial) (err error) {
+	b := &restarting{Trial: x, options: o}
 	if b.seed, err = freeAddr(); err != nil {
 		return err
 	}
-	if b.docs, err = newBulk(newPrefix(), o.Packages, o.Bytes); err != nil {
+	if b.docs, err = newBulk(NewPrefix(), o.Packages, o.Bytes); err != nil {
 		return err
 	}
-	x.atEnd(b.stop)
+	x.AtEnd(b.stop)
 	if o.NoJoin {
-		return inOrder(ctx, b.fill, b.restarts, b.verify)
+		return InOrder(ctx, b.fill, b.restarts, b.verify)
 	}
-	return inOrder(ctx, b.fill, b.restarts, b.join, b.compare, b.verify)
+	return InOrder(ctx, b.fill, b.restarts, b.join, b.compare, b.verify)
 }
 
 // restarting is the state of one restart run.
 type restarting struct {
-	*experiment
+	*Trial
 	options RestartOptions
 	seed    string
 	docs    *bulk
@@ -101,7 +102,7 @@ func (b *restarting) stop() error {
 
 // start starts node number i (from 1); args are added to its own.
 func (b *restarting) start(ctx context.Context, i int, args ...string) (*child, error) {
-	return b.host.startNode(ctx, b.dir, i, 1, b.seed, slices.Concat(b.host.ServerArgs, args))
+	return b.Host.startNode(ctx, b.Dir, i, 1, b.seed, slices.Concat(b.Host.ServerArgs, args))
 }
 
 // fill starts the node and stores the packages.
@@ -112,12 +113,12 @@ func (b *restarting) fill(ctx context.Context) (err error) {
 	if err := b.node.awaitOK(ctx, readyPath); err != nil {
 		return err
 	}
-	b.host.progress("storing %s", countText(b.options.Packages, "package"))
+	b.Host.Logf("storing %s", CountText(b.options.Packages, "package"))
 	began := time.Now()
-	if err := b.docs.fill(ctx, &b.host, []string{b.node.ready.HTTPAddr}, 0, b.options.Packages); err != nil {
+	if err := b.docs.fill(ctx, &b.Host, []string{b.node.ready.HTTPAddr}, 0, b.options.Packages); err != nil {
 		return err
 	}
-	b.figure(Figure{Name: "packages stored", Value: float64(b.options.Packages) / time.Since(began).Seconds(), Unit: "/s"})
+	b.AddFigure(Figure{Name: "packages stored", Value: float64(b.options.Packages) / time.Since(began).Seconds(), Unit: "/s"})
 	return nil
 }
 
@@ -138,9 +139,9 @@ type restartWay struct {
 // restarts stops and starts the node in turns, in each way.
 func (b *restarting) restarts(ctx context.Context) error {
 	ways := []*restartWay{
-		{name: "a stop", end: func() error { return b.node.stop() }, most: promised(readyPromise), mostServes: promised(readyPromise)},
-		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: promised(readyPromise)},
-		{name: "a loss of power", end: b.losePower, most: promised(readyPromise), rebuilds: true},
+		{name: "a stop", end: func() error { return b.node.stop() }, most: Bound(ReadyGoal), mostServes: Bound(ReadyGoal)},
+		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: Bound(ReadyGoal)},
+		{name: "a loss of power", end: b.losePower, most: Bound(ReadyGoal), rebuilds: true},
 	}
 	for range b.options.Turns {
 		for _, way := range ways {
@@ -149,11 +150,11 @@ func (b *restarting) restarts(ctx context.Context) error {
 			}
 		}
 	}
-	b.median(Figure{Name: "stop", Unit: "s"}, ways[0].stops)
+	b.AddMedian(Figure{Name: "stop", Unit: "s"}, ways[0].stops)
 	for _, way := range ways {
-		b.median(Figure{Name: "listens after " + way.name, Unit: "s"}, way.listens)
-		b.median(Figure{Name: "ready after " + way.name, Unit: "s", Most: way.most}, way.ready)
-		b.figure(Figure{Name: "serves after " + way.name + ", slowest", Value: spreadOf(way.serves).Max, Unit: "s", Most: way.mostServes})
+		b.AddMedian(Figure{Name: "listens after " + way.name, Unit: "s"}, way.listens)
+		b.AddMedian(Figure{Name: "ready after " + way.name, Unit: "s", Most: way.most}, way.ready)
+		b.AddFigure(Figure{Name: "serves after " + way.name + ", slowest", Value: SpreadOf(way.serves).Max, Unit: "s", Most: way.mostServes})
 	}
 	return nil
 }
@@ -180,7 +181,7 @@ func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 	}
 	way.ready = append(way.ready, time.Since(began).Seconds())
 	last := b.options.Packages - 1
-	body, err := send(ctx, b.node.ready.HTTPAddr, b.host.opTimeout(), fasthttp.MethodGet, b.docs.path(last), nil)
+	body, err := Send(ctx, b.node.ready.HTTPAddr, b.Host.Timeout(), fasthttp.MethodGet, b.docs.path(last), nil)
 	if err != nil {
 		return err
 	}
@@ -206,7 +207,7 @@ func (b *restarting) losePower() error {
 	if err := b.node.kill(); err != nil {
 		return err
 	}
-	path := filepath.Join(b.dir, b.node.cfg.name, "data", bootMark)
+	path := filepath.Join(b.Dir, b.node.cfg.name, "data", bootMark)
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("look for the boot mark: %w", err)
 	}
@@ -235,14 +236,14 @@ func (b *restarting) join(ctx context.Context) (err error) {
 	if b.joiner, err = b.start(ctx, 2, "--join", b.seed); err != nil {
 		return err
 	}
-	c := newConnection(b.node.ready.HTTPAddr, b.host.opTimeout())
-	defer c.close()
+	c := NewConnection(b.node.ready.HTTPAddr, b.Host.Timeout())
+	defer c.Close()
 	ready := 0.0
 	err = poll(ctx, b.options.JoinLimit, 10*time.Millisecond, func() (bool, string, error) {
 		var state struct {
 			Voters int `json:"voters"`
 		}
-		err := c.getJSON(ctx, "/api/v1/cluster/health", &state)
+		err := c.GetJSON(ctx, "/api/v1/cluster/health", &state)
 		if ready == 0 && isReady(ctx, b.joiner.ready.HTTPAddr) {
 			ready = time.Since(began).Seconds()
 		}
@@ -251,8 +252,8 @@ func (b *restarting) join(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w%s", err, b.joiner.logTail())
 	}
-	b.figure(Figure{Name: "a new node has caught up after", Value: ready, Unit: "s"})
-	b.figure(Figure{Name: "a new node is a voter after", Value: time.Since(began).Seconds(), Unit: "s", Most: promised(joinPromise)})
+	b.AddFigure(Figure{Name: "a new node has caught up after", Value: ready, Unit: "s"})
+	b.AddFigure(Figure{Name: "a new node is a voter after", Value: time.Since(began).Seconds(), Unit: "s", Most: Bound(joinGoal)})
 	return nil
 }
 
@@ -262,18 +263,18 @@ func (b *restarting) verify(ctx context.Context) error {
 	if b.joiner != nil {
 		addrs = append(addrs, b.joiner.ready.HTTPAddr)
 	}
-	return b.docs.verify(ctx, &b.host, addrs, b.options.Packages, sampleStep(b.options.Packages))
+	return b.docs.verify(ctx, &b.Host, addrs, b.options.Packages, sampleStep(b.options.Packages))
 }
 
 // compare fails when the digests of the two nodes differ.
 func (b *restarting) compare(ctx context.Context) error {
 	return poll(ctx, b.options.JoinLimit, 50*time.Millisecond, func() (bool, string, error) {
-		members, err := Members(ctx, b.node.ready.HTTPAddr, b.host.opTimeout())
+		members, err := Members(ctx, b.node.ready.HTTPAddr, b.Host.Timeout())
 		if len(members) != 2 || members[0].DigestIndex != members[1].DigestIndex {
 			return false, "the nodes have no digests of the same index", err
 		}
 		if members[0].Digest == "" || members[0].Digest != members[1].Digest {
-			return false, "", wrongf("compare digests", "%+v", members)
+			return false, "", Wrongf("compare digests", "%+v", members)
 		}
 		return true, "", nil
 	})

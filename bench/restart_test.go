@@ -28,7 +28,7 @@ func TestRestartRefuses(t *testing.T) {
 	}
 }
 
-// TestRestartSmoke checks the promises at a scale where only a bug can break them.
+// TestRestartSmoke checks the goals at a scale where only a bug can break them.
 func TestRestartSmoke(t *testing.T) {
 	t.Parallel()
 	h := Host{
@@ -48,8 +48,8 @@ func TestRestartSmoke(t *testing.T) {
 		figures[f.Name] = f.Value
 	}
 	for _, name := range []string{"serves after a stop, slowest", "serves after a kill, slowest", "ready after a stop", "ready after a loss of power", "a new node has caught up after", "a new node is a voter after"} {
-		if figures[name] <= 0 || figures[name] > joinPromise {
-			t.Errorf("%s: %g s, want more than 0 and at most %d", name, figures[name], joinPromise)
+		if figures[name] <= 0 || figures[name] > joinGoal {
+			t.Errorf("%s: %g s, want more than 0 and at most %d", name, figures[name], joinGoal)
 		}
 	}
 }

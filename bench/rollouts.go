@@ -12,7 +12,7 @@ import (
 // rollouts changes deployments one after the other while something else is measured. New units
 // start in simulated clusters and replace the old ones.
 type rollouts struct {
-	*orchestration
+	*Orchestration
 	// rate is how many deployments change per second, and made is how many have changed.
 	rate float64
 	made int
@@ -21,15 +21,15 @@ type rollouts struct {
 }
 
 // startRollouts creates the deployments that will be changed and waits until they are running.
-func (x *experiment) startRollouts(ctx context.Context, o DeployOptions, local *Local, rate float64) (*rollouts, error) {
+func (x *Trial) startRollouts(ctx context.Context, o DeployOptions, local *Local, rate float64) (*rollouts, error) {
 	farm, err := x.startFarm(ctx, o.orchestrate())
 	if err != nil {
 		return nil, err
 	}
 	// The figures of the first deployment are not part of the run.
-	unreported := &experiment{host: x.host, run: Run{Name: x.run.Name}}
-	r := &rollouts{rate: rate, orchestration: &orchestration{experiment: unreported, options: o.orchestrate(), farm: farm, local: local}}
-	return r, r.deploy(ctx)
+	unreported := &Trial{Host: x.Host, Run: Run{Name: x.Run.Name}}
+	r := &rollouts{rate: rate, Orchestration: &Orchestration{Trial: unreported, Options: o.orchestrate(), Farm: farm, Local: local}}
+	return r, r.Deploy(ctx)
 }
 
 // during changes deployments while fn runs, and waits until the clusters run the latest desired
@@ -37,7 +37,7 @@ func (x *experiment) startRollouts(ctx context.Context, o DeployOptions, local *
 func (r *rollouts) during(ctx context.Context, fn func() error) error {
 	before, began := r.made, time.Now()
 	var took time.Duration
-	err := alongside(ctx, r.roll, func() error {
+	err := Alongside(ctx, r.roll, func() error {
 		err := fn()
 		took = time.Since(began)
 		return err
@@ -46,21 +46,21 @@ func (r *rollouts) during(ctx context.Context, fn func() error) error {
 		return err
 	}
 	r.rates = append(r.rates, float64(r.made-before)/took.Seconds())
-	return r.until(ctx, "all deployments rolled out", 100*time.Millisecond, r.rolledOut(ctx))
+	return r.Until(ctx, "all deployments rolled out", 100*time.Millisecond, r.rolledOut(ctx))
 }
 
 // roll changes deployments until ctx ends.
 func (r *rollouts) roll(ctx context.Context) error {
-	c := r.connect()
-	defer c.close()
+	c := r.Connect()
+	defer c.Close()
 	began, first := time.Now(), r.made
 	for {
 		due := began.Add(time.Duration(float64(r.made-first) / r.rate * float64(time.Second)))
-		if !pauseUntil(ctx, due) {
+		if !PauseUntil(ctx, due) {
 			return nil
 		}
 		// Always finish a change that has started, so that the desired state is known.
-		if _, err := c.call(context.WithoutCancel(ctx), fasthttp.MethodPost, deploymentsPath, r.changed(r.made)); err != nil {
+		if _, err := c.Call(context.WithoutCancel(ctx), fasthttp.MethodPost, DeploymentsPath, r.changed(r.made)); err != nil {
 			return fmt.Errorf("change a deployment: %w", err)
 		}
 		r.made++
@@ -69,20 +69,20 @@ func (r *rollouts) roll(ctx context.Context) error {
 
 // changed returns a deployment with an environment that it has not had before.
 func (r *rollouts) changed(n int) []byte {
-	body := r.deployment(nil, deploymentName(n%r.options.Deployments))
+	body := r.deployment(nil, DeploymentName(n%r.Options.Deployments))
 	return fmt.Appendf(body[:len(body)-1], `,"env_templates":{"ROUND":"%d"}}`, n)
 }
 
 // rolledOut checks that no work remains and that the clusters hold what they should.
-func (r *rollouts) rolledOut(ctx context.Context) func(c *connection) (bool, string, error) {
-	return func(c *connection) (bool, string, error) {
+func (r *rollouts) rolledOut(ctx context.Context) func(c *Connection) (bool, string, error) {
+	return func(c *Connection) (bool, string, error) {
 		var deployments []struct {
 			Key                string `json:"key"`
 			Generation         uint64 `json:"generation"`
 			ObservedGeneration uint64 `json:"observed_generation"`
 			Condition          string `json:"condition"`
 		}
-		if err := c.getJSON(ctx, fmt.Sprintf("%s?limit=%d", deploymentsPath, r.options.Deployments), &deployments); err != nil {
+		if err := c.GetJSON(ctx, fmt.Sprintf("%s?limit=%d", DeploymentsPath, r.Options.Deployments), &deployments); err != nil {
 			return false, "", err
 		}
 		for _, d := range deployments {
@@ -90,7 +90,7 @@ func (r *rollouts) rolledOut(ctx context.Context) func(c *connection) (bool, str
 				return false, fmt.Sprintf("%s is %s, generation %d of %d", d.Key, d.Condition, d.ObservedGeneration, d.Generation), nil
 			}
 		}
-		err := r.compare(ctx)
+		err := r.CheckUnits(ctx)
 		if _, ok := errors.AsType[*WrongAnswerError](err); ok {
 			return false, err.Error(), nil // Old units are still being removed.
 		}

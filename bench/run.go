@@ -58,8 +58,8 @@ func newRun(name string, l Load, turns int, settings map[string]string) Run {
 	}
 }
 
-// settings turns values into the settings of a run.
-func settings(values map[string]any) map[string]string {
+// SettingsOf turns values into the settings of a run.
+func SettingsOf(values map[string]any) map[string]string {
 	texts := make(map[string]string, len(values))
 	for name, value := range values {
 		texts[name] = fmt.Sprint(value)

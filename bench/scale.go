@@ -18,11 +18,11 @@ type ScaleOptions struct {
 	// Lists and Puts are the loads.
 	Lists, Puts Load
 	Turns       int
-	// etcd gives two etcds the same puts afterwards.
-	etcd bool
+	// Etcd gives two etcds the same puts afterwards.
+	Etcd bool
 }
 
-// DefaultScaleOptions returns the options that the promises refer to. The run takes a few minutes,
+// DefaultScaleOptions returns the options that the goals refer to. The run takes a few minutes,
 // mostly to store a million packages.
 func DefaultScaleOptions() ScaleOptions {
 	return ScaleOptions{
@@ -50,26 +50,27 @@ func (o ScaleOptions) Validate() error {
 		err = errors.Join(err, errors.New("neither a large nor a huge number of packages: there is nothing to measure"))
 	}
 	return errors.Join(
-		within("number of packages, small", o.Small, max(o.Puts.Clients, bulkFifth*o.Page), most), within("number of packages, large", o.Large, 0, most),
-		within("number of packages, huge", o.Huge, 0, most), within("packages of a page", o.Page, 1, 1000),
-		within("number of turns", o.Turns, 1, 1000), o.Lists.Validate(), o.Puts.Validate(), err)
+		CheckRange("number of packages, small", o.Small, max(o.Puts.Clients, bulkFifth*o.Page), most), CheckRange("number of packages, large", o.Large, 0, most),
+		CheckRange("number of packages, huge", o.Huge, 0, most), CheckRange("packages of a page", o.Page, 1, 1000),
+		CheckRange("number of turns", o.Turns, 1, 1000), o.Lists.Validate(), o.Puts.Validate(), err)
 }
 
 // The promised ratios between a node with many packages and one with few: for the time to read a
 // page, and for puts per second.
 const (
-	scaleListPromise = 1.3
-	scalePutPromise  = 0.8
+	ScaleListGoal = 1.3
+	ScalePutGoal  = 0.8
 )
 
-func (o ScaleOptions) describe() Run {
-	return newRun("scale, "+countText(max(o.Large, o.Huge), "package"), o.Puts, o.Turns,
-		settings(map[string]any{"small": o.Small, "large": o.Large, "huge": o.Huge, "page": o.Page, "document_bytes": o.Bytes, "nodes": 1}))
+// Describe implements Experiment.
+func (o ScaleOptions) Describe() Run {
+	return newRun("scale, "+CountText(max(o.Large, o.Huge), "package"), o.Puts, o.Turns,
+		SettingsOf(map[string]any{"small": o.Small, "large": o.Large, "huge": o.Huge, "page": o.Page, "document_bytes": o.Bytes, "nodes": 1}))
 }
 
-// measure compares a node with many packages and a node with few, in turns. Both run at the same
+// Measure compares a node with many packages and a node with few, in turns. Both run at the same
 // time as separate control planes, and one at a time is under load.
-func (o ScaleOptions) measure(ctx context.Context, x *experiment) error {
+func (o ScaleOptions) Measure(ctx context.Context, x *Trial) error {
 	few, err := x.startFilled(ctx, 1, o.Small, o.Bytes)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func (o ScaleOptions) measure(ctx context.Context, x *experiment) error {
 			return err
 		}
 	}
-	if err := inOrder(ctx, few.verify, many.verify); err != nil || !o.etcd {
+	if err := InOrder(ctx, few.verify, many.verify); err != nil || !o.Etcd {
 		return err
 	}
 	// The nodes stop first, so that etcd has the memory and the disk to itself.
@@ -99,62 +100,62 @@ func (o ScaleOptions) measure(ctx context.Context, x *experiment) error {
 }
 
 // etcdPuts compares the puts of two etcds.
-func (o ScaleOptions) etcdPuts(ctx context.Context, x *experiment) error {
+func (o ScaleOptions) etcdPuts(ctx context.Context, x *Trial) error {
 	var sides []*recorder
 	for _, documents := range []int{o.Small, o.Huge} {
 		etcd, err := x.startEtcdFilled(ctx, 1, documents, o.Bytes, mostChanges(o.Puts, o.Turns))
 		if err != nil {
 			return err
 		}
-		sides = append(sides, x.record(etcd.puts("put, "+countText(documents, "package")+ofEtcd, o.Puts.Clients), o.Puts))
+		sides = append(sides, x.record(etcd.puts("put, "+CountText(documents, "package")+OfEtcd, o.Puts.Clients), o.Puts))
 	}
 	if err := takeTurns(ctx, o.Turns, sides...); err != nil {
 		return err
 	}
-	x.median(Figure{Name: "puts, huge over small" + ofEtcd, Unit: "×"}, ratios(sides[1].rates(), sides[0].rates()))
-	x.median(Figure{Name: "puts, huge" + ofEtcd, Unit: "/s"}, sides[1].rates())
+	x.AddMedian(Figure{Name: "puts, huge over small" + OfEtcd, Unit: "×"}, Ratios(sides[1].rates(), sides[0].rates()))
+	x.AddMedian(Figure{Name: "puts, huge" + OfEtcd, Unit: "/s"}, sides[1].rates())
 	return nil
 }
 
 // lists compares pages, of all packages and of those with a tag.
-func (o ScaleOptions) lists(ctx context.Context, x *experiment, few, many *plane) error {
+func (o ScaleOptions) lists(ctx context.Context, x *Trial, few, many *plane) error {
 	if err := many.fill(ctx, o.Large); err != nil {
 		return err
 	}
 	for _, way := range []struct{ name, tag string }{{"page", ""}, {"page by tag", bulkFifthTag}} {
 		var sides []*recorder
 		for _, p := range []*plane{few, many} {
-			w, err := p.docs.pages(ctx, &x.host, p.addrs[0], p.stored, o.Page, way.tag)
+			w, err := p.docs.pages(ctx, &x.Host, p.addrs[0], p.stored, o.Page, way.tag)
 			if err != nil {
 				return err
 			}
-			sides = append(sides, x.record(p.subject(way.name+", "+countText(p.stored, "package"), w), o.Lists))
+			sides = append(sides, x.record(p.subject(way.name+", "+CountText(p.stored, "package"), w), o.Lists))
 		}
 		if err := takeTurns(ctx, o.Turns, sides...); err != nil {
 			return err
 		}
-		x.median(Figure{
-			Name: "time of a " + way.name + ", large over small", Unit: "×", Most: promised(scaleListPromise),
+		x.AddMedian(Figure{
+			Name: "time of a " + way.name + ", large over small", Unit: "×", Most: Bound(ScaleListGoal),
 			Note: fmt.Sprintf("any page of %d, out of %d and out of %d packages", o.Page, many.stored, few.stored),
-		}, ratios(sides[0].rates(), sides[1].rates()))
+		}, Ratios(sides[0].rates(), sides[1].rates()))
 	}
 	return nil
 }
 
 // puts compares puts.
-func (o ScaleOptions) puts(ctx context.Context, x *experiment, few, many *plane) error {
+func (o ScaleOptions) puts(ctx context.Context, x *Trial, few, many *plane) error {
 	if err := many.fill(ctx, o.Huge); err != nil {
 		return err
 	}
-	small := x.record(few.puts("put, "+countText(few.stored, "package"), o.Puts.Clients), o.Puts)
-	huge := x.record(many.puts("put, "+countText(many.stored, "package"), o.Puts.Clients), o.Puts)
+	small := x.record(few.puts("put, "+CountText(few.stored, "package"), o.Puts.Clients), o.Puts)
+	huge := x.record(many.puts("put, "+CountText(many.stored, "package"), o.Puts.Clients), o.Puts)
 	if err := takeTurns(ctx, o.Turns, small, huge); err != nil {
 		return err
 	}
-	x.median(Figure{
-		Name: "puts, huge over small", Unit: "×", Least: promised(scalePutPromise),
+	x.AddMedian(Figure{
+		Name: "puts, huge over small", Unit: "×", Least: Bound(ScalePutGoal),
 		Note: fmt.Sprintf("any package, with %d and with %d stored", many.stored, few.stored),
-	}, ratios(huge.rates(), small.rates()))
-	x.median(Figure{Name: "puts, huge", Unit: "/s"}, huge.rates())
+	}, Ratios(huge.rates(), small.rates()))
+	x.AddMedian(Figure{Name: "puts, huge", Unit: "/s"}, huge.rates())
 	return nil
 }

@@ -19,12 +19,12 @@ func (b *bulk) pages(ctx context.Context, h *Host, addr string, count, limit int
 		query.Set("tags", tag)
 		step = bulkFifth
 	}
-	c := newConnection(addr, h.opTimeout())
-	defer c.close()
+	c := NewConnection(addr, h.Timeout())
+	defer c.Close()
 	var pages []listPage
 	next := 0
 	for uri := packagesPath + "?" + query.Encode(); uri != ""; {
-		body, err := c.call(ctx, fasthttp.MethodGet, uri, nil)
+		body, err := c.Call(ctx, fasthttp.MethodGet, uri, nil)
 		if err != nil {
 			return nil, fmt.Errorf("read page: %w", err)
 		}
@@ -42,7 +42,7 @@ func (b *bulk) pages(ctx context.Context, h *Host, addr string, count, limit int
 		}
 	}
 	if next < count || len(pages) == 0 {
-		return nil, wrongf("GET "+packagesPath, "the list ends before package %d of %d", next, count)
+		return nil, Wrongf("GET "+packagesPath, "the list ends before package %d of %d", next, count)
 	}
 	return &Workload{Name: "list", Consistency: Consistencies[0], open: func(client int) operation {
 		return &pageOperation{pages: pages, random: newRand(client)}
@@ -69,7 +69,7 @@ func (b *bulk) checkPage(uri string, body []byte, next, step int) (found int, er
 		}
 		rest = rest[at+len(name):]
 		if want := fmt.Sprintf("%0*d\"", bulkWidth, next+found*step); !bytes.HasPrefix(rest, []byte(want)) {
-			return 0, wrongf("GET "+uri, "package %s comes where %s should: %s", excerpt(rest[:min(len(rest), bulkWidth)]), want, excerpt(body))
+			return 0, Wrongf("GET "+uri, "package %s comes where %s should: %s", Excerpt(rest[:min(len(rest), bulkWidth)]), want, Excerpt(body))
 		}
 	}
 }
@@ -91,7 +91,7 @@ func (o *pageOperation) check(resp *fasthttp.Response) error {
 	}
 	body := resp.Body()
 	if len(body) != o.page.size || crc32.Checksum(body, pageSums) != o.page.sum {
-		return wrongf("GET "+o.page.uri, "not the page that is stored: %s", excerpt(body))
+		return Wrongf("GET "+o.page.uri, "not the page that is stored: %s", Excerpt(body))
 	}
 	return nil
 }

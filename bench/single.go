@@ -75,7 +75,7 @@ func Measure(ctx context.Context, h Host, o Options) (report *Report, err error)
 	if err != nil {
 		return nil, err
 	}
-	defer closing(&err, remove)
+	defer Closing(&err, remove)
 	began := time.Now()
 	report = NewReport(h.Version, began)
 	run, err := h.measure(ctx, o, dir)
@@ -126,12 +126,12 @@ func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err
 	if o.Local > 0 || o.target() == FsyncName {
 		plan.Settings["filesystem"] = filesystemOf(dir)
 	}
-	plan.Progress = h.turnProgress(plan.Name, plan.Turns)
+	plan.Progress = h.TurnProgress(plan.Name, plan.Turns)
 	main, err := h.openTarget(ctx, o, o.target(), dir, nil)
 	if err != nil {
 		return run, err
 	}
-	defer closing(&err, func() error { return main.close(ctx) })
+	defer Closing(&err, func() error { return main.close(ctx) })
 	consistencies := o.Consistencies
 	if o.Workload == "put" {
 		consistencies = consistencies[:1]
@@ -146,7 +146,7 @@ func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err
 		if err != nil {
 			return run, err
 		}
-		defer closing(&err, func() error { return other.close(ctx) })
+		defer Closing(&err, func() error { return other.close(ctx) })
 		if err := plan.add(ctx, other, consistencies[0], name); err != nil {
 			return run, err
 		}
@@ -203,7 +203,7 @@ func (o Options) name() string {
 		name = o.target() + " " + name
 	}
 	if o.Local > 0 {
-		name += ", " + countText(o.Local, "node")
+		name += ", " + CountText(o.Local, "node")
 	}
 	if o.Via != "" && o.Via != Vias[0] {
 		name += ", via " + o.Via
@@ -211,15 +211,15 @@ func (o Options) name() string {
 	if o.Tag != "" {
 		name += ", tag " + o.Tag
 	}
-	name += ", " + countText(o.Load.Clients, "client")
+	name += ", " + CountText(o.Load.Clients, "client")
 	if o.Load.Rate > 0 {
 		name += fmt.Sprintf(", %g/s", o.Load.Rate)
 	}
 	return name
 }
 
-// countText is "1 node" or "3 nodes".
-func countText(n int, noun string) string {
+// CountText is "1 node" or "3 nodes".
+func CountText(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
@@ -234,5 +234,5 @@ func (o Options) settings() map[string]string {
 	case "mixed":
 		values["write_percent"] = o.WritePercent
 	}
-	return settings(values)
+	return SettingsOf(values)
 }

@@ -45,29 +45,30 @@ func SmokeSnapshotOptions() SnapshotOptions {
 // Validate implements Experiment.
 func (o SnapshotOptions) Validate() error {
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Packages, max(1, o.Puts.Clients), 10_000_000-1),
-		within("number of turns", o.Turns, 1, 1000), o.Puts.Validate(), validSize(o.Bytes))
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of packages", o.Packages, max(1, o.Puts.Clients), 10_000_000-1),
+		CheckRange("number of turns", o.Turns, 1, 1000), o.Puts.Validate(), validSize(o.Bytes))
 }
 
-func (o SnapshotOptions) describe() Run {
-	return newRun("snapshot under load, "+countText(o.Nodes, "node")+", "+countText(o.Packages, "package"), o.Puts, o.Turns,
-		settings(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
+// Describe implements Experiment.
+func (o SnapshotOptions) Describe() Run {
+	return newRun("snapshot under load, "+CountText(o.Nodes, "node")+", "+CountText(o.Packages, "package"), o.Puts, o.Turns,
+		SettingsOf(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
 }
 
-// measure compares puts during continuous backups of the leader with puts alone. Every backup must
+// Measure compares puts during continuous backups of the leader with puts alone. Every backup must
 // be intact, hold every package, and include all writes that were acknowledged before it was
 // requested.
-func (o SnapshotOptions) measure(ctx context.Context, x *experiment) error {
+func (o SnapshotOptions) Measure(ctx context.Context, x *Trial) error {
 	p, err := x.startFilled(ctx, o.Nodes, o.Packages, o.Bytes)
 	if err != nil {
 		return err
 	}
-	leader, err := p.leader(ctx, x.host.opTimeout())
+	leader, err := p.leader(ctx, x.Host.Timeout())
 	if err != nil {
 		return err
 	}
 	taker := &backupTaker{
-		host: x.host, addr: leader.ready.HTTPAddr, file: filepath.Join(x.dir, "backup"), packages: o.Packages,
+		host: x.Host, addr: leader.ready.HTTPAddr, file: filepath.Join(x.Dir, "backup"), packages: o.Packages,
 		client: &http.Client{Transport: &http.Transport{}},
 	}
 	defer taker.client.CloseIdleConnections()
@@ -77,10 +78,10 @@ func (o SnapshotOptions) measure(ctx context.Context, x *experiment) error {
 	if err := takeTurns(ctx, o.Turns, alone, under); err != nil {
 		return err
 	}
-	x.median(Figure{Name: "puts lost to backups", Unit: "%", Note: "the leader is backed up without a pause"}, under.losses(alone))
-	x.median(Figure{Name: "time of a backup", Unit: "s"}, taker.seconds)
-	x.figure(Figure{Name: "backups, each whole", Value: float64(len(taker.seconds)), Unit: "backups"})
-	x.figure(Figure{Name: "size of a backup", Value: float64(taker.size) / 1e6, Unit: "MB"})
+	x.AddMedian(Figure{Name: "puts lost to backups", Unit: "%", Note: "the leader is backed up without a pause"}, under.losses(alone))
+	x.AddMedian(Figure{Name: "time of a backup", Unit: "s"}, taker.seconds)
+	x.AddFigure(Figure{Name: "backups, each whole", Value: float64(len(taker.seconds)), Unit: "backups"})
+	x.AddFigure(Figure{Name: "size of a backup", Value: float64(taker.size) / 1e6, Unit: "MB"})
 	return p.verify(ctx)
 }
 
@@ -98,7 +99,7 @@ type backupTaker struct {
 
 // during takes backups while fn runs, at least one, and waits for the last.
 func (b *backupTaker) during(ctx context.Context, fn func() error) error {
-	return alongside(ctx, func(running context.Context) error {
+	return Alongside(ctx, func(running context.Context) error {
 		for {
 			if err := b.take(ctx); err != nil {
 				return fmt.Errorf("take a backup: %w", err)
@@ -115,7 +116,7 @@ func (b *backupTaker) during(ctx context.Context, fn func() error) error {
 // take takes a backup. The program itself verifies it, in a separate process that does not block
 // the load.
 func (b *backupTaker) take(ctx context.Context) error {
-	oldest, err := b.host.appliedIndex(ctx, b.addr)
+	oldest, err := b.host.AppliedIndex(ctx, b.addr)
 	if err != nil {
 		return err
 	}
@@ -130,17 +131,17 @@ func (b *backupTaker) take(ctx context.Context) error {
 	inspect.Stderr = &stderr
 	out, err := inspect.Output()
 	if err != nil {
-		return wrongf("GET "+backupPath, "inspect: %v: %s", err, excerpt(stderr.Bytes()))
+		return Wrongf("GET "+backupPath, "inspect: %v: %s", err, Excerpt(stderr.Bytes()))
 	}
 	var header struct {
 		Index     uint64         `json:"index"`
 		Documents map[string]int `json:"documents"`
 	}
 	if err := json.Unmarshal(out, &header); err != nil {
-		return wrongf("GET "+backupPath, "inspect: %v: %s", err, excerpt(out))
+		return Wrongf("GET "+backupPath, "inspect: %v: %s", err, Excerpt(out))
 	}
 	if header.Index < oldest || header.Documents["package"] != b.packages {
-		return wrongf("GET "+backupPath, "is of index %d with %d packages, want at least %d with %d",
+		return Wrongf("GET "+backupPath, "is of index %d with %d packages, want at least %d with %d",
 			header.Index, header.Documents["package"], oldest, b.packages)
 	}
 	return nil

@@ -10,8 +10,8 @@ type Spread struct {
 	Max    float64 `json:"max"`
 }
 
-// spreadOf returns the spread of values, or the zero value if there are none.
-func spreadOf(values []float64) Spread {
+// SpreadOf returns the spread of values, or the zero value if there are none.
+func SpreadOf(values []float64) Spread {
 	if len(values) == 0 {
 		return Spread{}
 	}
@@ -42,7 +42,18 @@ type Ratio struct {
 
 // ratioOf compares two subjects that were measured in the same turns.
 func ratioOf(subject, baseline SubjectReport) Ratio {
-	r := Ratio{Subject: subject.Name, Baseline: baseline.Name, ServerCPU: over(subject.ServerCPUMicros, baseline.ServerCPUMicros)}
-	r.Spread = spreadOf(turnRatios(subject.Turns, baseline.Turns, func(t Turn) float64 { return t.OpsPerSecond }))
+	r := Ratio{Subject: subject.Name, Baseline: baseline.Name, ServerCPU: Quotient(subject.ServerCPUMicros, baseline.ServerCPUMicros)}
+	r.Spread = SpreadOf(TurnRatios(subject.Turns, baseline.Turns, func(t Turn) float64 { return t.OpsPerSecond }))
 	return r
+}
+
+// TurnRatios returns a figure of subject divided by that of baseline, turn by turn.
+func TurnRatios(subject, baseline []Turn, figure func(Turn) float64) []float64 {
+	var ratios []float64
+	for i := range min(len(subject), len(baseline)) {
+		if base := figure(baseline[i]); base > 0 {
+			ratios = append(ratios, figure(subject[i])/base)
+		}
+	}
+	return ratios
 }

@@ -41,6 +41,7 @@ func (e *WrongAnswerError) Error() string {
 	return fmt.Sprintf("wrong answer to %s: %s", e.Operation, e.Problem)
 }
 
-func wrongf(operation, format string, args ...any) error {
+// Wrongf returns a *WrongAnswerError for an operation.
+func Wrongf(operation, format string, args ...any) error {
 	return &WrongAnswerError{Operation: operation, Problem: fmt.Sprintf(format, args...)}
 }

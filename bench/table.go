@@ -20,7 +20,7 @@ func (r *Report) WriteTable(w io.Writer) error {
 	if r.Smoke {
 		fmt.Fprintln(out, "SMOKE: "+smokeText)
 	}
-	if text := othersText(r.OthersShare); text != "" {
+	if text := OthersText(r.OthersShare); text != "" {
 		fmt.Fprintf(out, "NOT QUIET: %s\n", text)
 	}
 	for i := range r.Runs {
@@ -31,9 +31,9 @@ func (r *Report) WriteTable(w io.Writer) error {
 		fmt.Fprintf(out, "\nstep %s did not work: %s\n", f.Step, f.Error)
 	}
 	// Print it last, so that it stays on the screen.
-	if len(r.Promises) > 0 {
+	if len(r.Goals) > 0 {
 		fmt.Fprintln(out)
-		r.writePromises(out)
+		r.writeGoals(out)
 	}
 	if err := out.Flush(); err != nil {
 		return fmt.Errorf("write report: %w", err)
@@ -88,7 +88,7 @@ func (f Figure) String() string {
 		value = strconv.FormatFloat(f.Value, 'f', 0, 64)
 	}
 	text := fmt.Sprintf("%s: %s %s", f.Name, value, f.Unit)
-	if f.Unit == unitYesNo {
+	if f.Unit == UnitYesNo {
 		text = f.Name + ": " + yesNo(f.Value)
 	}
 	if f.Spread != nil {
@@ -115,7 +115,7 @@ func verdict(met bool) string {
 
 // turnsText says how many turns the run had, and how long each took.
 func (r *Run) turnsText() string {
-	text := countText(r.Turns, "turn")
+	text := CountText(r.Turns, "turn")
 	if r.TurnSeconds > 0 {
 		text += " of " + seconds(r.TurnSeconds).String()
 	}
@@ -152,15 +152,15 @@ func (s *SubjectReport) costCells() []string {
 		failed += t.Errors + t.WrongAnswers
 	}
 	return []string{
-		microText(s.Latency.P50), microText(s.Latency.P90), microText(s.Latency.P99), microText(s.Latency.P999), microText(s.Latency.Max),
+		MicroText(s.Latency.P50), MicroText(s.Latency.P90), MicroText(s.Latency.P99), MicroText(s.Latency.P999), MicroText(s.Latency.Max),
 		strconv.FormatUint(failed, 10),
-		microText(s.ServerCPUMicros), microText(s.ClientCPUMicros),
+		MicroText(s.ServerCPUMicros), MicroText(s.ClientCPUMicros),
 		allocsText(s.ServerAllocsPerOp), memoryText(s.AnonymousBytes), memoryText(s.ResidentBytes),
 	}
 }
 
-// microText formats a time given in microseconds, with three digits.
-func microText(us float64) string {
+// MicroText formats a time given in microseconds, with three digits.
+func MicroText(us float64) string {
 	switch {
 	case us == 0:
 		return "-"

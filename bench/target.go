@@ -98,7 +98,7 @@ type httpTarget struct {
 func (h *Host) openOprc(ctx context.Context, o Options, dir string) (target, error) {
 	t := &httpTarget{servers: servers{host: h, options: o}}
 	if o.Local > 0 {
-		local, err := h.startLocal(ctx, o.Local, dir)
+		local, err := h.StartLocal(ctx, o.Local, dir)
 		if err != nil {
 			return nil, err
 		}
@@ -136,10 +136,10 @@ func (h *Host) openPlain(ctx context.Context, o Options, dir string, workloads [
 
 // fill stores the documents.
 func (t *httpTarget) fill(ctx context.Context) (target, error) {
-	docs, err := NewDocuments(t.addrs, newPrefix(), t.options.Documents, t.options.DocumentBytes, t.host.opTimeout())
+	docs, err := NewDocuments(t.addrs, NewPrefix(), t.options.Documents, t.options.DocumentBytes, t.host.Timeout())
 	if err == nil {
 		t.docs, t.remove = docs, docs.Remove
-		t.host.progress("storing %d documents of %d bytes", t.options.Documents, t.options.DocumentBytes)
+		t.host.Logf("storing %d documents of %d bytes", t.options.Documents, t.options.DocumentBytes)
 		err = docs.Store(ctx)
 	}
 	if err != nil {
@@ -149,7 +149,7 @@ func (t *httpTarget) fill(ctx context.Context) (target, error) {
 }
 
 func (t *httpTarget) subject(ctx context.Context, consistency, name string) (*Subject, error) {
-	via, err := Route(ctx, t.addrs, t.options.Via, t.host.opTimeout())
+	via, err := Route(ctx, t.addrs, t.options.Via, t.host.Timeout())
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (t *httpTarget) subject(ctx context.Context, consistency, name string) (*Su
 	}
 	t.made = append(t.made, w)
 	name = cmp.Or(name, subjectName(w.Name, w.Consistency))
-	return w.Subject(name, via, t.host.opTimeout(), t.processes), nil
+	return w.Subject(name, via, t.host.Timeout(), t.processes), nil
 }
 
 // fsyncTarget is a disk.

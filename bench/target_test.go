@@ -54,7 +54,7 @@ func TestMeasureBeside(t *testing.T) {
 func TestMeasureTargets(t *testing.T) {
 	t.Parallel()
 	h := etcdHost(t)
-	e, err := h.startEtcd(t.Context(), 1, t.TempDir())
+	e, err := h.StartEtcd(t.Context(), 1, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,22 +41,23 @@ func SmokeTokensOptions() TokensOptions {
 // Validate implements Experiment.
 func (o TokensOptions) Validate() error {
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Documents, 1, 1_000_000),
-		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), validSize(o.Bytes))
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of packages", o.Documents, 1, 1_000_000),
+		CheckRange("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), validSize(o.Bytes))
 }
 
-// tokensPromise is the promised throughput of gets with a token, relative to a control plane that
+// TokensGoal is the promised throughput of gets with a token, relative to a control plane that
 // requires none.
-const tokensPromise = 0.95
+const TokensGoal = 0.95
 
-func (o TokensOptions) describe() Run {
-	return newRun("tokens, "+countText(o.Nodes, "node")+", "+countText(o.Reads.Clients, "client"), o.Reads, o.Turns,
-		settings(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes}))
+// Describe implements Experiment.
+func (o TokensOptions) Describe() Run {
+	return newRun("tokens, "+CountText(o.Nodes, "node")+", "+CountText(o.Reads.Clients, "client"), o.Reads, o.Turns,
+		SettingsOf(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes}))
 }
 
-// measure compares linearizable reads of an open control plane and of one that requires a token, in
+// Measure compares linearizable reads of an open control plane and of one that requires a token, in
 // turns.
-func (o TokensOptions) measure(ctx context.Context, x *experiment) error {
+func (o TokensOptions) Measure(ctx context.Context, x *Trial) error {
 	open, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
 		return err
@@ -73,29 +74,29 @@ func (o TokensOptions) measure(ctx context.Context, x *experiment) error {
 		}
 		slices.Reverse(sides) // alternate which side goes first
 	}
-	x.median(Figure{Name: "gets with a token, over those without", Unit: "×", Least: promised(tokensPromise)}, ratios(with.rates(), without.rates()))
+	x.AddMedian(Figure{Name: "gets with a token, over those without", Unit: "×", Least: Bound(TokensGoal)}, Ratios(with.rates(), without.rates()))
 	// Other work on the machine affects throughput more than tokens do, but hardly affects CPU per
 	// operation.
-	cpu := over(without.report().ServerCPUMicros, with.report().ServerCPUMicros)
-	x.figure(Figure{Name: "server CPU of a get without a token, over one with", Value: cpu, Unit: "×"})
+	cpu := Quotient(without.report().ServerCPUMicros, with.report().ServerCPUMicros)
+	x.AddFigure(Figure{Name: "server CPU of a get without a token, over one with", Value: cpu, Unit: "×"})
 	return nil
 }
 
 // startGuarded starts and fills a control plane that requires a token, as will all that x starts
 // later.
-func (o TokensOptions) startGuarded(ctx context.Context, x *experiment) (*plane, error) {
-	host, token, err := x.host.guarded(ctx, x.dir)
+func (o TokensOptions) startGuarded(ctx context.Context, x *Trial) (*plane, error) {
+	host, token, err := x.Host.guarded(ctx, x.Dir)
 	if err != nil {
 		return nil, err
 	}
-	x.host = host
+	x.Host = host
 	p, err := x.startPlane(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
 		return nil, err
 	}
 	p.addrs = withToken(token, p.addrs)
-	err = poll(ctx, host.opTimeout(), 20*time.Millisecond, func() (bool, string, error) {
-		err := awaitApplied(ctx, p.addrs, packagesPath, host.opTimeout())
+	err = poll(ctx, host.Timeout(), 20*time.Millisecond, func() (bool, string, error) {
+		err := awaitApplied(ctx, p.addrs, packagesPath, host.Timeout())
 		return err == nil, fmt.Sprint("the token is not known: ", err), nil
 	})
 	if err != nil {

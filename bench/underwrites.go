@@ -18,8 +18,8 @@ type ReadsOptions struct {
 	// Share is the rate of the puts as a fraction of their maximum.
 	Share float64
 	Turns int
-	// etcd gives an etcd the same loads afterwards.
-	etcd bool
+	// Etcd gives an etcd the same loads afterwards.
+	Etcd bool
 }
 
 // DefaultReadsOptions returns options for a run of half a minute.
@@ -45,34 +45,35 @@ func (o ReadsOptions) Validate() error {
 		err = errors.Join(err, fmt.Errorf("share of the puts is %g, must be more than 0 and at most 1", o.Share))
 	}
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of clients that write", o.Writers, 1, 10_000),
-		within("number of packages", o.Documents, max(1, o.Writers), 1_000_000),
-		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), err)
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of clients that write", o.Writers, 1, 10_000),
+		CheckRange("number of packages", o.Documents, max(1, o.Writers), 1_000_000),
+		CheckRange("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), err)
 }
 
-// readsPromise is the promised p99 of a get under puts, relative to a get alone.
-const readsPromise = 3
+// ReadsGoal is the promised p99 of a get under puts, relative to a get alone.
+const ReadsGoal = 3
 
-func (o ReadsOptions) describe() Run {
-	return newRun("reads under writes, "+countText(o.Nodes, "node")+", "+countText(o.Reads.Clients, "client"), o.Reads, o.Turns,
-		settings(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes, "writers": o.Writers, "share": o.Share}))
+// Describe implements Experiment.
+func (o ReadsOptions) Describe() Run {
+	return newRun("reads under writes, "+CountText(o.Nodes, "node")+", "+CountText(o.Reads.Clients, "client"), o.Reads, o.Turns,
+		SettingsOf(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes, "writers": o.Writers, "share": o.Share}))
 }
 
-// measure records the latency of reads, alone and while packages are written at a fraction of the
+// Measure records the latency of reads, alone and while packages are written at a fraction of the
 // maximum rate. No read may miss a write that was acknowledged before it began.
-func (o ReadsOptions) measure(ctx context.Context, x *experiment) error {
+func (o ReadsOptions) Measure(ctx context.Context, x *Trial) error {
 	p, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(o.compare(ctx, x, p, ""), p.verifyAll(ctx)); err != nil || !o.etcd {
+	if err := errors.Join(o.compare(ctx, x, p, ""), p.verifyAll(ctx)); err != nil || !o.Etcd {
 		return err
 	}
 	etcd, err := x.startEtcdFilled(ctx, o.Nodes, o.Documents, o.Bytes, mostChanges(o.Reads, 1+o.Turns))
 	if err != nil {
 		return err
 	}
-	return errors.Join(o.compare(ctx, x, etcd, ofEtcd), etcd.docs.verify(ctx))
+	return errors.Join(o.compare(ctx, x, etcd, OfEtcd), etcd.docs.verify(ctx))
 }
 
 // readWriter is a plane or an etcdPlane.
@@ -82,10 +83,10 @@ type readWriter interface {
 }
 
 // compare measures the reads of p, alone and under puts. The names of subjects and figures end in of.
-func (o ReadsOptions) compare(ctx context.Context, x *experiment, p readWriter, of string) error {
+func (o ReadsOptions) compare(ctx context.Context, x *Trial, p readWriter, of string) error {
 	writes := Load{Clients: o.Writers, Warmup: o.Reads.Warmup, Duration: o.Reads.Duration}
 	fastest := x.record(p.puts("put alone, as fast as can be"+of, o.Writers), writes)
-	fastest.progress = x.host.turnProgress(x.run.Name, 1)
+	fastest.progress = x.Host.TurnProgress(x.Run.Name, 1)
 	if err := fastest.turn(ctx); err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func (o ReadsOptions) compare(ctx context.Context, x *experiment, p readWriter, 
 	under := x.record(p.gets("get under writes"+of), o.Reads)
 	// The puts take their turn at the same time, so the resource usage of the two cannot be separated.
 	under.during = func(ctx context.Context, turn func() error) error {
-		if err := alongside(ctx, func(context.Context) error { return puts.measure(ctx) }, turn); err != nil {
+		if err := Alongside(ctx, func(context.Context) error { return puts.measure(ctx) }, turn); err != nil {
 			return err
 		}
 		if err := puts.accept(); err != nil {
@@ -107,15 +108,15 @@ func (o ReadsOptions) compare(ctx context.Context, x *experiment, p readWriter, 
 	if err := takeTurns(ctx, o.Turns, alone, under); err != nil {
 		return err
 	}
-	x.median(Figure{
+	x.AddMedian(Figure{
 		Name: "puts that were acknowledged, of those intended" + of, Unit: "%", Note: fmt.Sprintf("intended: %.0f/s, %g of their maximum", writes.Rate, o.Share),
 	}, puts.each(func(t Turn) float64 { return 100 * t.OpsPerSecond / writes.Rate }))
 	p99 := func(t Turn) float64 { return t.Latency.P99 }
 	ratio := Figure{Name: "p99 of a get, under puts over alone" + of, Unit: "×"}
 	if of == "" {
-		ratio.Most = promised(readsPromise)
+		ratio.Most = Bound(ReadsGoal)
 	}
-	x.median(ratio, ratios(under.each(p99), alone.each(p99)))
-	x.median(Figure{Name: "p99 of a get under puts" + of, Unit: "µs"}, under.each(p99))
+	x.AddMedian(ratio, Ratios(under.each(p99), alone.each(p99)))
+	x.AddMedian(Figure{Name: "p99 of a get under puts" + of, Unit: "µs"}, under.each(p99))
 	return nil
 }

@@ -89,21 +89,21 @@ func cpuOf(usages []ProcessUsage) (all, most float64) {
 	return all, most
 }
 
-// cpuSeconds returns the processor time that the processes used while fn ran: that of all together,
+// CPUSeconds returns the processor time that the processes used while fn ran: that of all together,
 // and that of the busiest.
-func cpuSeconds(processes []Process, fn func() error) (all, most float64, err error) {
+func CPUSeconds(processes []Process, fn func() error) (all, most float64, err error) {
 	before := sampleUsage(processes)
 	err = fn()
 	all, most = cpuOf(sampleUsage(processes).since(before))
 	return all, most, err
 }
 
-// peakMemory returns the most anonymous memory that one of the processes had while fn ran, in MiB.
+// PeakMemory returns the most anonymous memory that one of the processes had while fn ran, in MiB.
 // It samples, because the kernel's own peak includes mapped files.
-func peakMemory(ctx context.Context, processes []Process, fn func() error) (peak float64, err error) {
-	err = alongside(ctx, func(running context.Context) error {
+func PeakMemory(ctx context.Context, processes []Process, fn func() error) (peak float64, err error) {
+	err = Alongside(ctx, func(running context.Context) error {
 		for more := true; more; {
-			more = pause(running, 50*time.Millisecond) == nil
+			more = Pause(running, 50*time.Millisecond) == nil
 			for _, p := range sampleUsage(processes).processes {
 				peak = max(peak, float64(p.anon)/(1<<20))
 			}

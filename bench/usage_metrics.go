@@ -38,26 +38,26 @@ func sampleServers(ctx context.Context, processes []Process) usageSample {
 
 // ask adds the metrics of a process to the sample.
 func (s *processSample) ask(ctx context.Context, p Process) {
-	text, err := send(ctx, p.MetricsAddr, metricsTimeout, fasthttp.MethodGet, "/metrics", nil)
+	text, err := Send(ctx, p.MetricsAddr, metricsTimeout, fasthttp.MethodGet, "/metrics", nil)
 	if err != nil {
 		return
 	}
 	s.asked = time.Now()
-	if mallocs, ok := metricValue(text, metricMallocs); ok {
+	if mallocs, ok := MetricValue(text, metricMallocs); ok {
 		s.mallocs = uint64(mallocs)
 	}
 	if p.PID != 0 {
 		return
 	}
-	cpu, knowsCPU := metricValue(text, metricCPU)
-	resident, knowsMemory := metricValue(text, metricResident)
-	anonymous, _ := metricValue(text, metricAnonymous)
+	cpu, knowsCPU := MetricValue(text, metricCPU)
+	resident, knowsMemory := MetricValue(text, metricResident)
+	anonymous, _ := MetricValue(text, metricAnonymous)
 	s.cpu, s.rss, s.anon = time.Duration(cpu*float64(time.Second)), uint64(resident), uint64(anonymous)
 	s.known = knowsCPU && knowsMemory
 }
 
-// metricValue finds a metric without labels in the text format.
-func metricValue(text []byte, name string) (float64, bool) {
+// MetricValue finds a metric without labels in the text format.
+func MetricValue(text []byte, name string) (float64, bool) {
 	for line := range bytes.Lines(text) {
 		if value, ok := bytes.CutPrefix(line, []byte(name+" ")); ok {
 			v, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)

@@ -12,11 +12,11 @@ import (
 func TestMetricValue(t *testing.T) {
 	t.Parallel()
 	text := []byte("# HELP a\ngo_memstats_mallocs_total_more 1\ngo_memstats_mallocs_total 1.5e+06\r\nb{x=\"y\"} 3\nbad z\n")
-	if got, ok := metricValue(text, metricMallocs); !ok || got != 1.5e6 {
+	if got, ok := MetricValue(text, metricMallocs); !ok || got != 1.5e6 {
 		t.Errorf("got %v, %v", got, ok)
 	}
 	for _, name := range []string{"absent", "bad", "b"} {
-		if got, ok := metricValue(text, name); ok {
+		if got, ok := MetricValue(text, name); ok {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// pause waits for d. If ctx is done first, it returns the cause.
-func pause(ctx context.Context, d time.Duration) error {
+// Pause waits for d. If ctx is done first, it returns the cause.
+func Pause(ctx context.Context, d time.Duration) error {
 	if !wait.For(ctx, d) {
 		return context.Cause(ctx)
 	}
@@ -31,33 +31,33 @@ func poll(ctx context.Context, limit, interval time.Duration, ask func() (done b
 		if done || err != nil {
 			return err
 		}
-		if pause(limited, interval) != nil {
+		if Pause(limited, interval) != nil {
 			return cmp.Or(context.Cause(ctx), fmt.Errorf("%w after %s: %s", errGaveUp, limit, state))
 		}
 	}
 }
 
-// settle waits until the control plane at addr has written nothing for the time quiet. It is not an
+// Settle waits until the control plane at addr has written nothing for the time quiet. It is not an
 // error if the writes continue beyond the limit, because the measurement that follows shows them.
-func (h *Host) settle(ctx context.Context, addr string, quiet, limit time.Duration) error {
+func (h *Host) Settle(ctx context.Context, addr string, quiet, limit time.Duration) error {
 	last, since := uint64(0), time.Now()
 	err := poll(ctx, limit, 100*time.Millisecond, func() (bool, string, error) {
-		index, err := h.appliedIndex(ctx, addr)
+		index, err := h.AppliedIndex(ctx, addr)
 		if index != last {
 			last, since = index, time.Now()
 		}
 		return time.Since(since) >= quiet, fmt.Sprintf("index %d is new", last), err
 	})
 	if errors.Is(err, errGaveUp) {
-		h.progress("waiting for the writes to end: %v", err)
+		h.Logf("waiting for the writes to end: %v", err)
 		return nil
 	}
 	return err
 }
 
-// alongside runs background in a goroutine while fn runs, and waits for both. The context of
+// Alongside runs background in a goroutine while fn runs, and waits for both. The context of
 // background ends when fn has returned.
-func alongside(ctx context.Context, background func(running context.Context) error, fn func() error) error {
+func Alongside(ctx context.Context, background func(running context.Context) error, fn func() error) error {
 	running, stop := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- background(running) }()

@@ -19,8 +19,8 @@ type WatchOptions struct {
 	Documents, Bytes int
 	// Limit is how long a watcher may take to receive the last change.
 	Limit time.Duration
-	// etcd gives an etcd the same turns.
-	etcd bool
+	// Etcd gives an etcd the same turns.
+	Etcd bool
 }
 
 // DefaultWatchOptions returns options for a run of 45 seconds.
@@ -46,21 +46,22 @@ func (o WatchOptions) Validate() error {
 		err = errors.Join(err, fmt.Errorf("rate is %g changes per second, must be positive", o.Puts.Rate))
 	}
 	return errors.Join(
-		within("number of nodes", o.Nodes, 1, 9), within("number of watchers", o.Watchers, 1, 100_000),
-		within("number of turns", o.Turns, 1, 1000), within("number of packages", o.Documents, o.Puts.Clients, 1_000_000),
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of watchers", o.Watchers, 1, 100_000),
+		CheckRange("number of turns", o.Turns, 1, 1000), CheckRange("number of packages", o.Documents, o.Puts.Clients, 1_000_000),
 		longEnough("limit", o.Limit), o.Puts.Validate(), err)
 }
 
-func (o WatchOptions) describe() Run {
-	name := fmt.Sprintf("watch, %s, %s, %g changes/s", countText(o.Nodes, "node"), countText(o.Watchers, "watcher"), o.Puts.Rate)
+// Describe implements Experiment.
+func (o WatchOptions) Describe() Run {
+	name := fmt.Sprintf("watch, %s, %s, %g changes/s", CountText(o.Nodes, "node"), CountText(o.Watchers, "watcher"), o.Puts.Rate)
 	return newRun(name, o.Puts, o.Turns,
-		settings(map[string]any{"nodes": o.Nodes, "watchers": o.Watchers, "rate": o.Puts.Rate, "documents": o.Documents, "document_bytes": o.Bytes}))
+		SettingsOf(map[string]any{"nodes": o.Nodes, "watchers": o.Watchers, "rate": o.Puts.Rate, "documents": o.Documents, "document_bytes": o.Bytes}))
 }
 
-// measure finds out how long changes take to reach many watchers, and how much the watchers slow
+// Measure finds out how long changes take to reach many watchers, and how much the watchers slow
 // down puts. It fails if a watcher gets a change twice, in a different order than the others, or
 // not within the limit, or if it gets a change that was never made.
-func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
+func (o WatchOptions) Measure(ctx context.Context, x *Trial) error {
 	p, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
 		return err
@@ -76,10 +77,10 @@ func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
 		return err
 	}
 	alone := x.record(changes.subject("puts without watchers", p, o.Puts.Clients), o.Puts)
-	watched := x.record(changes.subject("puts with "+countText(o.Watchers, "watcher"), p, o.Puts.Clients), o.Puts)
+	watched := x.record(changes.subject("puts with "+CountText(o.Watchers, "watcher"), p, o.Puts.Clients), o.Puts)
 	w := p.watch(changes, o.Watchers, o.Limit)
 	watched.during = w.during
-	if o.etcd {
+	if o.Etcd {
 		err = o.besideEtcd(ctx, x, alone, watched, w)
 	} else {
 		err = takeTurns(ctx, o.Turns, alone, watched)
@@ -90,19 +91,19 @@ func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
 	if err := p.verifyAll(ctx); err != nil {
 		return err
 	}
-	x.median(Figure{
+	x.AddMedian(Figure{
 		Name: "p99 delay of a change", Unit: "ms",
 		Note: "from when the put was sent, its commit included, until a watcher has it",
 	}, w.delays)
-	x.figure(Figure{Name: "median delay of a change", Value: milliseconds(w.sent.Quantile(0.5)), Unit: "ms"})
-	x.figure(Figure{Name: "longest delay of a change", Value: milliseconds(w.sent.Max()), Unit: "ms"})
-	x.figure(Figure{Name: "p99 delay after the acknowledgement", Value: milliseconds(w.acked.Quantile(0.99)), Unit: "ms"})
-	x.figure(Figure{Name: "changes received", Value: float64(w.sent.Count()), Unit: "events"})
-	x.figure(Figure{
-		Name: "watchers that lost changes", Value: float64(w.lost), Unit: "watchers", Most: promised(0),
-		Note: fmt.Sprintf("%s ended by the server, and resumed; every other watcher got every change exactly once, in one order", countText(w.cut, "stream")),
+	x.AddFigure(Figure{Name: "median delay of a change", Value: milliseconds(w.sent.Quantile(0.5)), Unit: "ms"})
+	x.AddFigure(Figure{Name: "longest delay of a change", Value: milliseconds(w.sent.Max()), Unit: "ms"})
+	x.AddFigure(Figure{Name: "p99 delay after the acknowledgement", Value: milliseconds(w.acked.Quantile(0.99)), Unit: "ms"})
+	x.AddFigure(Figure{Name: "changes received", Value: float64(w.sent.Count()), Unit: "events"})
+	x.AddFigure(Figure{
+		Name: "watchers that lost changes", Value: float64(w.lost), Unit: "watchers", Most: Bound(0),
+		Note: fmt.Sprintf("%s ended by the server, and resumed; every other watcher got every change exactly once, in one order", CountText(w.cut, "stream")),
 	})
-	x.median(Figure{
+	x.AddMedian(Figure{
 		Name: "puts lost to watchers", Unit: "%",
 		Note: "of those acknowledged per second at the same intended rate without watchers",
 	}, watched.losses(alone))
@@ -110,23 +111,23 @@ func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
 }
 
 // besideEtcd takes the turns of the control plane and those of an etcd alternately.
-func (o WatchOptions) besideEtcd(ctx context.Context, x *experiment, alone, watched *recorder, ours *watching) error {
+func (o WatchOptions) besideEtcd(ctx context.Context, x *Trial, alone, watched *recorder, ours *watching) error {
 	etcd, err := x.startEtcdFilled(ctx, o.Nodes, o.Documents, o.Bytes, o.changes())
 	if err != nil {
 		return err
 	}
-	etcdAlone := x.record(etcd.puts(alone.subject.Name+ofEtcd, o.Puts.Clients), o.Puts)
-	etcdWatched := x.record(etcd.puts(watched.subject.Name+ofEtcd, o.Puts.Clients), o.Puts)
+	etcdAlone := x.record(etcd.puts(alone.subject.Name+OfEtcd, o.Puts.Clients), o.Puts)
+	etcdWatched := x.record(etcd.puts(watched.subject.Name+OfEtcd, o.Puts.Clients), o.Puts)
 	theirs := etcd.watch(o.Watchers, o.Limit)
 	etcdWatched.during = theirs.during
 	if err := takeTurns(ctx, o.Turns, alone, watched, etcdAlone, etcdWatched); err != nil {
 		return err
 	}
-	x.median(Figure{Name: "p99 delay of a change" + ofEtcd, Unit: "ms"}, theirs.delays)
-	x.median(Figure{Name: "puts lost to watchers" + ofEtcd, Unit: "%"}, etcdWatched.losses(etcdAlone))
-	x.median(Figure{Name: "p99 delay of a change, over that of etcd", Unit: "×", Most: promised(1)}, ratios(ours.delays, theirs.delays))
+	x.AddMedian(Figure{Name: "p99 delay of a change" + OfEtcd, Unit: "ms"}, theirs.delays)
+	x.AddMedian(Figure{Name: "puts lost to watchers" + OfEtcd, Unit: "%"}, etcdWatched.losses(etcdAlone))
+	x.AddMedian(Figure{Name: "p99 delay of a change, over that of etcd", Unit: "×", Most: Bound(1)}, Ratios(ours.delays, theirs.delays))
 	// The puts that remain are compared, because a loss may be 0.
-	x.median(Figure{Name: "puts beside watchers, over those of etcd", Unit: "×", Least: promised(1)}, ratios(watched.rates(), etcdWatched.rates()))
+	x.AddMedian(Figure{Name: "puts beside watchers, over those of etcd", Unit: "×", Least: Bound(1)}, Ratios(watched.rates(), etcdWatched.rates()))
 	return etcd.docs.verify(ctx)
 }
 

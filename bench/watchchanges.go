@@ -50,7 +50,7 @@ const firstChange = 1
 func (c *watchChanges) subject(name string, p *plane, clients int) *Subject {
 	return &Subject{
 		Name: name, Labels: map[string]string{"workload": "put"}, Processes: p.Processes(),
-		Open: func(i int) Session { return &changeSession{connection: p.connect(i), changer: c.changer(i, clients)} },
+		Open: func(i int) Session { return &changeSession{Connection: p.connect(i), changer: c.changer(i, clients)} },
 	}
 }
 
@@ -95,7 +95,7 @@ func (c *changer) acknowledged() {
 
 // changeSession makes changes in a control plane.
 type changeSession struct {
-	*connection
+	*Connection
 	changer
 	uri []byte
 }
@@ -119,20 +119,17 @@ func (s *changeSession) Do(ctx context.Context, began time.Time) error {
 	return nil
 }
 
-// Close implements Session.
-func (s *changeSession) Close() { s.close() }
-
 // place records that change number n arrived at position at in the event order (from 1). It fails
 // if another change already has that position, or if there is no such change.
 func (c *watchChanges) place(at, n int64) error {
 	if n < 1 || n > c.last.Load() {
-		return wrongf(c.operation, "event %d is of change %d, there are %d", at, n, c.last.Load())
+		return Wrongf(c.operation, "event %d is of change %d, there are %d", at, n, c.last.Load())
 	}
 	if at >= int64(len(c.order)) {
-		return wrongf(c.operation, "there are more events than changes: %d", at)
+		return Wrongf(c.operation, "there are more events than changes: %d", at)
 	}
 	if known := c.order[at].Load(); known != int32(n) && (known != 0 || !c.order[at].CompareAndSwap(0, int32(n)) && c.order[at].Load() != int32(n)) {
-		return wrongf(c.operation, "event %d is of change %d here and of change %d elsewhere", at, n, c.order[at].Load())
+		return Wrongf(c.operation, "event %d is of change %d here and of change %d elsewhere", at, n, c.order[at].Load())
 	}
 	return nil
 }
@@ -148,7 +145,7 @@ func (c *watchChanges) checkOrder() error {
 		}
 		doc := c.doc[n]
 		if c.newest[doc] >= n {
-			return wrongf(c.operation, "change %d of package %d came after change %d", n, doc, c.newest[doc])
+			return Wrongf(c.operation, "change %d of package %d came after change %d", n, doc, c.newest[doc])
 		}
 		c.newest[doc] = n
 	}

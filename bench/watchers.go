@@ -33,7 +33,7 @@ type watching struct {
 func (p *plane) watch(changes *watchChanges, watchers int, limit time.Duration) *watching {
 	return &watching{
 		changes: changes, watchers: watchers, limit: limit, follow: followHTTP(p.addrs),
-		ready: func(ctx context.Context) error { return awaitApplied(ctx, p.addrs, p.docs.path(0), p.host.opTimeout()) },
+		ready: func(ctx context.Context) error { return awaitApplied(ctx, p.addrs, p.docs.path(0), p.host.Timeout()) },
 	}
 }
 

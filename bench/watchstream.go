@@ -109,17 +109,17 @@ func (r *watchStreamReader) line(line []byte, seen func(n int64)) error {
 		case "error":
 			r.kind = eventError
 		default:
-			return wrongf("GET "+watchPath, "%s is no change that was made", excerpt(line))
+			return Wrongf("GET "+watchPath, "%s is no change that was made", Excerpt(line))
 		}
 	case 'i':
 		id, ok := bytes.CutPrefix(line, []byte("id: "))
 		if !ok {
-			return wrongf("GET "+watchPath, "not a line of a stream: %s", excerpt(line))
+			return Wrongf("GET "+watchPath, "not a line of a stream: %s", Excerpt(line))
 		}
 		r.newID = append(r.newID[:0], id...)
 	case ':', 'r':
 	default:
-		return wrongf("GET "+watchPath, "not a line of a stream: %s", excerpt(line))
+		return Wrongf("GET "+watchPath, "not a line of a stream: %s", Excerpt(line))
 	}
 	return nil
 }
@@ -149,23 +149,23 @@ func (r *watchStreamReader) data(line []byte, seen func(n int64)) error {
 		return errStreamCut
 	case eventError:
 		// The client fell behind, but may still get the changes that the server has retained.
-		return fmt.Errorf("%w: %s", errStreamCut, excerpt(line))
+		return fmt.Errorf("%w: %s", errStreamCut, Excerpt(line))
 	case eventChange:
 	default:
-		return wrongf("GET "+watchPath, "data of no event: %s", excerpt(line))
+		return Wrongf("GET "+watchPath, "data of no event: %s", Excerpt(line))
 	}
 	tail := int(r.changes.tail.Load())
 	if tail == 0 {
 		at := sequenceAt(line)
 		if at < 0 {
-			return wrongf("GET "+watchPath, "an event without a version: %s", excerpt(line))
+			return Wrongf("GET "+watchPath, "an event without a version: %s", Excerpt(line))
 		}
 		tail = len(line) - at
 		r.changes.tail.Store(int64(tail))
 	}
 	version, ok := digits(line, len(line)-tail)
 	if !ok {
-		return wrongf("GET "+watchPath, "an event without a version: %s", excerpt(line))
+		return Wrongf("GET "+watchPath, "an event without a version: %s", Excerpt(line))
 	}
 	n, err := r.next(version)
 	if err != nil {
@@ -208,14 +208,14 @@ func (r *watchStreamReader) compare(line []byte, n int64) error {
 	docs, i := r.changes.docs, int(r.changes.doc[n])
 	_, document, found := bytes.Cut(bytes.TrimSuffix(line, []byte("}")), []byte(`"document":`))
 	if !found {
-		return wrongf("GET "+watchPath, "an event without a document: %s", excerpt(line))
+		return Wrongf("GET "+watchPath, "an event without a document: %s", Excerpt(line))
 	}
 	version, err := docs.recognise(i, document)
 	if err != nil {
-		return wrongf("GET "+watchPath, "%v", err)
+		return Wrongf("GET "+watchPath, "%v", err)
 	}
 	if version != uint64(n)+firstChange {
-		return wrongf("GET "+watchPath, "holds version %s of %s", strconv.FormatUint(version, 10), docs.name(i))
+		return Wrongf("GET "+watchPath, "holds version %s of %s", strconv.FormatUint(version, 10), docs.name(i))
 	}
 	return nil
 }

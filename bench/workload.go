@@ -56,7 +56,7 @@ func (w *Workload) Subject(name string, addrs []string, timeout time.Duration, p
 		Name:   name,
 		Labels: labels,
 		Open: func(i int) Session {
-			return &httpSession{connection: newConnection(addrs[i%len(addrs)], timeout), op: w.open(i)}
+			return &httpSession{Connection: NewConnection(addrs[i%len(addrs)], timeout), op: w.open(i)}
 		},
 		Verify:    w.verify,
 		Processes: processes,
@@ -65,7 +65,7 @@ func (w *Workload) Subject(name string, addrs []string, timeout time.Duration, p
 
 // httpSession is a client of an HTTP workload.
 type httpSession struct {
-	*connection
+	*Connection
 	op operation
 }
 
@@ -77,8 +77,6 @@ func (s *httpSession) Do(ctx context.Context, began time.Time) error {
 	}
 	return s.op.check(&s.resp)
 }
-
-func (s *httpSession) Close() { s.close() }
 
 // newRand gives each client its own random sequence, which is the same in every turn.
 func newRand(client int) *rand.Rand { return rand.New(rand.NewPCG(uint64(client), 0x6f707263)) }

@@ -45,14 +45,14 @@ func NewList(ctx context.Context, docs *Documents, l List) (*Workload, error) {
 	if l.Tag != "" {
 		uri += "&tags=" + url.QueryEscape(l.Tag)
 	}
-	c := newConnection(docs.addrs[0], docs.timeout)
-	defer c.close()
+	c := NewConnection(docs.addrs[0], docs.timeout)
+	defer c.Close()
 	pages := &pages{list: l, random: newRand(0)}
 	if err := pages.read(ctx, c, uri); err != nil {
 		return nil, fmt.Errorf("read list: %w", err)
 	}
 	if pages.packages < expected {
-		return nil, fmt.Errorf("read list: %w", wrongf("GET "+uri, "all pages together hold %d packages, want at least %d", pages.packages, expected))
+		return nil, fmt.Errorf("read list: %w", Wrongf("GET "+uri, "all pages together hold %d packages, want at least %d", pages.packages, expected))
 	}
 	return &Workload{
 		Name: "list", Consistency: l.Consistency,
@@ -75,10 +75,10 @@ type pages struct {
 }
 
 // read reads the list from the page at uri to its end.
-func (p *pages) read(ctx context.Context, c *connection, uri string) error {
+func (p *pages) read(ctx context.Context, c *Connection, uri string) error {
 	last := ""
 	for uri != "" {
-		body, err := c.call(ctx, fasthttp.MethodGet, uri, nil)
+		body, err := c.Call(ctx, fasthttp.MethodGet, uri, nil)
 		if err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func nextPage(uri string, resp *fasthttp.Response) (string, error) {
 	}
 	target, rest, found := strings.Cut(strings.TrimPrefix(link, "<"), ">")
 	if !found || !strings.Contains(rest, `rel="next"`) || !strings.HasPrefix(target, "/") || target == uri {
-		return "", wrongf("GET "+uri, "link %q does not say where the list goes on", link)
+		return "", Wrongf("GET "+uri, "link %q does not say where the list goes on", link)
 	}
 	return target, nil
 }
@@ -136,7 +136,7 @@ func (o *listOperation) check(resp *fasthttp.Response) error {
 		return refusal("GET "+o.page.URI, resp)
 	}
 	if !bytes.Equal(resp.Body(), o.page.Body) {
-		return wrongf("GET "+o.page.URI, "not the page that is stored: %s", excerpt(resp.Body()))
+		return Wrongf("GET "+o.page.URI, "not the page that is stored: %s", Excerpt(resp.Body()))
 	}
 	return nil
 }
@@ -146,21 +146,21 @@ func (o *listOperation) check(resp *fasthttp.Response) error {
 func checkPage(uri string, body []byte, l List, last string) (count int, _ string, err error) {
 	var page []json.RawMessage
 	if err := json.Unmarshal(body, &page); err != nil {
-		return 0, "", wrongf("GET "+uri, "not a list: %v", err)
+		return 0, "", Wrongf("GET "+uri, "not a list: %v", err)
 	}
 	if len(page) > l.Limit {
-		return 0, "", wrongf("GET "+uri, "holds %d packages, want at most %d", len(page), l.Limit)
+		return 0, "", Wrongf("GET "+uri, "holds %d packages, want at most %d", len(page), l.Limit)
 	}
 	for _, item := range page {
 		p, err := model.ParsePackage(item)
 		if err != nil {
-			return 0, "", wrongf("GET "+uri, "%v", err)
+			return 0, "", Wrongf("GET "+uri, "%v", err)
 		}
 		if p.Name <= last {
-			return 0, "", wrongf("GET "+uri, "package %s comes after %s", p.Name, last)
+			return 0, "", Wrongf("GET "+uri, "package %s comes after %s", p.Name, last)
 		}
 		if l.Tag != "" && !slices.Contains(p.Metadata.Tags, l.Tag) {
-			return 0, "", wrongf("GET "+uri, "package %s does not have tag %s", p.Name, l.Tag)
+			return 0, "", Wrongf("GET "+uri, "package %s does not have tag %s", p.Name, l.Tag)
 		}
 		last = p.Name
 	}

@@ -52,7 +52,7 @@ func (o *getOperation) check(resp *fasthttp.Response) error {
 		return refusal("GET "+o.doc.path, resp)
 	}
 	if !bytes.Equal(resp.Body(), o.doc.answer.Body) {
-		return wrongf("GET "+o.doc.path, "not the bytes that are stored: %s", excerpt(resp.Body()))
+		return Wrongf("GET "+o.doc.path, "not the bytes that are stored: %s", Excerpt(resp.Body()))
 	}
 	return nil
 }

@@ -134,7 +134,7 @@ func checkPutAnswer(d *document, body []byte) error {
 		rest, ok = bytes.CutPrefix(rest, []byte(`","status":"`))
 	}
 	if !ok || (!bytes.HasPrefix(rest, []byte("updated")) && !bytes.HasPrefix(rest, []byte("created"))) {
-		return wrongf("PUT "+d.path, "does not say that the package was stored: %s", excerpt(body))
+		return Wrongf("PUT "+d.path, "does not say that the package was stored: %s", Excerpt(body))
 	}
 	return nil
 }

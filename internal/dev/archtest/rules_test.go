@@ -41,7 +41,7 @@ var rooms = []room{
 	{path: "cmd/oprc-pm/internal/devshops", about: "the simulated shops of dev --sites", mayImport: []string{"internal/objects/sheet", "cmd/oprc-pm/internal/cli", "internal/edge/agent", "crm/kube", "internal/sim", "deploy/examples", "internal/client", "internal/node", "internal/wait", "model"}},
 	{path: "cmd/oprc-pm/internal/serve", about: "server, dev, agent, gitops and crm-sim: the commands that keep running", mayImport: []string{"cmd/oprc-pm/internal/devshops", "internal/edge/agent", "internal/edge/guard", "internal/edge/tunnel", "internal/classes/modules", "cluster/datadir", "cmd/oprc-pm/internal/apply", "cmd/oprc-pm/internal/aside", "cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/progress", "crm/kube", "internal/sim", "deploy/config", "deploy/examples", "httpapi", "internal/auth/secretfile", "internal/client", "internal/config", "internal/gitops", "internal/namedfile", "internal/node", "internal/shell", "internal/wait", "model", "storage/etcd"}},
 	{path: "cmd/oprc-pm/internal/takeover", about: "takeover: from the platform's own package manager, and back", mayImport: []string{"cmd/oprc-pm/internal/cli", "crm", "crm/unitphase", "fsm", "internal/classes/modules", "internal/client", "internal/config", "internal/node", "model", "storage", "storage/etcd"}},
-	{path: "cmd/oprc-pm/internal/benchcmd", about: "bench: the flags of the load harness", mayImport: []string{"bench", "cmd/oprc-pm/internal/cli", "internal/config", "internal/namedfile"}},
+	{path: "cmd/oprc-pm/internal/benchcmd", about: "bench: the flags of the load harness", mayImport: []string{"bench", "bench/suite", "cmd/oprc-pm/internal/cli", "internal/config", "internal/namedfile"}},
 	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"internal/objects/publications", "crm/health", "internal/objects/backup", "internal/objects/restore", "crm/lag", "crm/plan", "crm/kube", "internal/edge/hub", "cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/relay", "fsm", "httpapi", "internal/observe/audit", "internal/destination", "internal/node/statebackup", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory", "internal/objects/grids"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "deploy/examples/checkout/tills", about: "sells at the example checkout, and audits its books"},
@@ -98,7 +98,8 @@ var rooms = []room{
 	{path: "httpapi/internal/nodes", about: "the control plane itself: health, members, backups, diagnosis", mayImport: []string{"httpapi/internal/web", "internal/auth/access", "internal/auth/identity", "internal/config", "internal/observe/diagnosis", "internal/observe/telemetry", "internal/observe/trend", "model", "storage", "storage/backup"}},
 	{path: "httpapi", about: "the server: the table of routes, the middleware, the console; the end-to-end tests of all routes", mayImport: []string{"httpapi/conns", "httpapi/internal/auth", "httpapi/internal/catalogue", "httpapi/internal/classes", "httpapi/internal/documents", "httpapi/internal/fleet", "httpapi/internal/nodes", "httpapi/internal/watch", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "internal/observe/tracing", "model"}, testsMayImport: []string{"httpapi/client", "internal/destination", "httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "storage", "storage/backup", "crm/plan", "internal/observe/audit", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/objects", "internal/classes/scripts", "internal/shell", "crm", "crm/inventory", "crm/relay", "crm/health", "internal/sim", "storage/etcd", "internal/objects/grids", "internal/objects/backup"}},
 	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/auth/secretfile", "model", "storage"}},
-	{path: "bench", about: "the load harness and its reports; sees only what a client or an agent sees", mayImport: []string{"internal/edge/agent", "crm/kube", "internal/client", "model", "internal/wait", "internal/namedfile"}},
+	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
+	{path: "bench/suite", about: "our own performance targets and the steps that measure them; sees only what a client or an agent sees", mayImport: []string{"bench", "internal/edge/agent", "crm/kube", "model"}},
 	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "internal/auth/ownersocket", "internal/wait"}},
 	{path: "internal/client/plans", about: "the calls for plans, apart from the client because their answers hold the planner's types", mayImport: []string{"crm/rollout", "crm/plan", "internal/client", "internal/manifest", "model"}},
 	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/client/plans", "internal/manifest", "internal/wait", "model", "storage"}},
@@ -200,7 +201,7 @@ var libraries = []library{
 	{module: "go.etcd.io/etcd/server/v3", rooms: []string{"internal/dev/testetcd"}, inTests: true},
 	{module: "go.uber.org/zap", rooms: []string{"storage/etcd", "bench", "internal/dev/testetcd"}},
 	{module: "github.com/tidwall/btree", rooms: []string{"storage/memory", "storage/bolt", "crm/inventory"}},
-	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "httpapi/internal/...", "bench"}, inTests: true},
+	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "httpapi/internal/...", "bench", "bench/suite"}, inTests: true},
 	{module: "github.com/fasthttp/router", rooms: []string{"httpapi"}},
 	{module: "github.com/VictoriaMetrics/metrics", rooms: []string{"*"}},
 	{module: "go.opentelemetry.io/otel", rooms: []string{"internal/observe/tracing"}},
@@ -337,7 +338,7 @@ var (
 		"model/internal/decode/yaml_fault.go":   "the YAML library",
 		"storage/etcd/errors.go":                "etcd and gRPC",
 	}
-	wordsAnywhere = []string{"internal/dev/...", "bench", "storage/storagetest", "internal/sim/..."}
+	wordsAnywhere = []string{"internal/dev/...", "bench/...", "storage/storagetest", "internal/sim/..."}
 )
 
 // bannedNames are package names that say nothing about what is inside.

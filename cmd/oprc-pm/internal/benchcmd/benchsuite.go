@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/bench/suite"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
@@ -25,26 +25,26 @@ project's promises next to the measured value.
 If a step fails, the other steps still run, and the suite fails at the end. A slow
 result never makes it fail.
 
-Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
+Steps: ` + strings.Join(suite.Steps(), ", ") + `.`,
 		Example: `  oprc-pm bench suite --out bench/results/latest.json
   oprc-pm bench suite --only put,get
   oprc-pm bench suite --smoke`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o := bench.DefaultSuiteOptions()
+			o := suite.DefaultOptions()
 			if smoke {
-				o = bench.SmokeSuiteOptions()
+				o = suite.SmokeOptions()
 			}
 			o.Only = only
 			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
-			report, err := bench.Suite(cmd.Context(), flags.host, o)
+			report, err := suite.Run(cmd.Context(), flags.host, o)
 			return p.finishBench(&flags, report, err)
 		},
 	}
 	cmd.Flags().BoolVar(&smoke, "smoke", false, "check that everything works, in about two minutes; the results are not meaningful")
-	cmd.Flags().StringSliceVar(&only, "only", nil, "the steps to measure: "+strings.Join(bench.SuiteSteps(), ", "))
+	cmd.Flags().StringSliceVar(&only, "only", nil, "the steps to measure: "+strings.Join(suite.Steps(), ", "))
 	p.benchOutputFlags(cmd, &flags, "")
 	return cmd
 }

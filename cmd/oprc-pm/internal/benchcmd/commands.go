@@ -1,5 +1,5 @@
-// Package benchcmd holds the command bench: the flags and reports of the experiments in package bench.
-// It may use cli.
+// Package benchcmd holds the command bench: the flags and reports of the experiments in the packages bench
+// and suite. It may use cli.
 package benchcmd
 
 import (

@@ -1,10 +1,11 @@
-package bench
+package suite
 
 import (
 	"context"
 	"fmt"
 	"time"
 
+	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -13,7 +14,7 @@ import (
 
 // shopsOptions describes the first release to the shops, and to a tenth of them.
 type shopsOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	// agents puts the sites behind agents. Small changes are then made during the release. Otherwise the
 	// release is repeated with a leader that is killed.
 	agents bool
@@ -33,7 +34,7 @@ func smokeShops(agents bool) shopsOptions {
 	return shopsOptions{whole: o, agents: agents, turns: 1}
 }
 
-// The figures that have a promise.
+// The figures that have a goal.
 const (
 	shopsTime     = "time until all run, large over small"
 	shopsCPU      = "leader CPU until all run, large over small"
@@ -46,76 +47,78 @@ const (
 	shopsCost     = "leader CPU for a new unit"
 )
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o shopsOptions) Validate() error { return o.whole.Validate() }
 
-func (o shopsOptions) describe() Run {
+// Describe implements bench.Experiment.
+func (o shopsOptions) Describe() bench.Run {
 	if o.agents {
-		return o.whole.describe("shops", 1)
+		return o.whole.Describe("shops", 1)
 	}
-	return o.whole.describe("direct shops", 1)
+	return o.whole.Describe("direct shops", 1)
 }
 
-func (o shopsOptions) measure(ctx context.Context, x *experiment) error {
+// Measure implements bench.Experiment.
+func (o shopsOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	tenth := o.whole
 	tenth.Clusters = max(1, tenth.Clusters/10)
 	// A short release varies more, so it is measured before and after the long one.
-	before, err := x.releaseToShops(ctx, tenth, o.agents, nil)
+	before, err := releaseToShops(ctx, x, tenth, o.agents, nil)
 	if err != nil {
 		return err
 	}
-	var meanwhile func(*orchestration) (func() error, error)
+	var meanwhile func(*testbed) (func() error, error)
 	if o.agents {
-		meanwhile = func(b *orchestration) (func() error, error) { return o.prepareSmallChanges(ctx, x, b) }
+		meanwhile = func(b *testbed) (func() error, error) { return o.prepareSmallChanges(ctx, x, b) }
 	}
-	large, err := x.releaseToShops(ctx, o.whole, o.agents, meanwhile)
+	large, err := releaseToShops(ctx, x, o.whole, o.agents, meanwhile)
 	if err != nil {
 		return err
 	}
-	after, err := x.releaseToShops(ctx, tenth, o.agents, nil)
+	after, err := releaseToShops(ctx, x, tenth, o.agents, nil)
 	if err != nil {
 		return err
 	}
-	x.figure(against(shopsTime, large.seconds, (before.seconds+after.seconds)/2, "s"))
-	x.figure(against(shopsCPU, large.cpu, (before.cpu+after.cpu)/2, "s"))
-	x.figure(against(shopsFirst, large.firstSite, large.seconds, "s"))
-	x.figure(Figure{Name: shopsMemory, Value: large.peak, Unit: "MiB", Note: fmt.Sprintf("without mapped files; %.0f with a tenth of the sites", after.peak)})
+	x.AddFigure(against(shopsTime, large.seconds, (before.seconds+after.seconds)/2, "s"))
+	x.AddFigure(against(shopsCPU, large.cpu, (before.cpu+after.cpu)/2, "s"))
+	x.AddFigure(against(shopsFirst, large.firstSite, large.seconds, "s"))
+	x.AddFigure(bench.Figure{Name: shopsMemory, Value: large.peak, Unit: "MiB", Note: fmt.Sprintf("without mapped files; %.0f with a tenth of the sites", after.peak)})
 	faults := before.faults + large.faults + after.faults
-	defer func() { x.figure(Figure{Name: shopsFaults, Value: faults, Unit: "times"}) }()
+	defer func() { x.AddFigure(bench.Figure{Name: shopsFaults, Value: faults, Unit: "times"}) }()
 	if o.agents {
 		return nil
 	}
-	killed, err := x.releaseToShops(ctx, o.whole, false, func(b *orchestration) (func() error, error) {
+	killed, err := releaseToShops(ctx, x, o.whole, false, func(b *testbed) (func() error, error) {
 		return func() error {
-			if err := pause(ctx, time.Duration(large.seconds/2*float64(time.Second))); err != nil {
+			if err := bench.Pause(ctx, time.Duration(large.seconds/2*float64(time.Second))); err != nil {
 				return err
 			}
-			return b.local.restart(ctx)
+			return b.Local.Restart(ctx)
 		}, nil
 	})
 	if err == nil {
-		x.figure(against(shopsKilled, killed.seconds, large.seconds, "s"))
+		x.AddFigure(against(shopsKilled, killed.seconds, large.seconds, "s"))
 		faults += killed.faults
 	}
 	return err
 }
 
 // against returns the ratio of two measurements, with both in its note.
-func against(name string, value, baseline float64, unit string) Figure {
-	return Figure{Name: name, Value: over(value, baseline), Unit: "×", Note: fmt.Sprintf("%.1f against %.1f %s", value, baseline, unit)}
+func against(name string, value, baseline float64, unit string) bench.Figure {
+	return bench.Figure{Name: name, Value: bench.Quotient(value, baseline), Unit: "×", Note: fmt.Sprintf("%.1f against %.1f %s", value, baseline, unit)}
 }
 
 // prepareSmallChanges times two changes at the last site, and returns a function that times them again.
-func (o shopsOptions) prepareSmallChanges(ctx context.Context, x *experiment, b *orchestration) (func() error, error) {
-	site, _ := b.farm.cluster(o.whole.Clusters - 1)
+func (o shopsOptions) prepareSmallChanges(ctx context.Context, x *bench.Trial, b *testbed) (func() error, error) {
+	site, _ := b.Farm.Cluster(o.whole.Clusters - 1)
 	timed := func(key string, revision uint64, path string, body []byte) (float64, error) {
 		began := time.Now()
 		if err := b.post(ctx, path, body); err != nil {
 			return 0, err
 		}
-		err := b.until(ctx, key+" runs", 50*time.Millisecond, func(c *connection) (bool, string, error) {
+		err := b.Until(ctx, key+" runs", 50*time.Millisecond, func(c *bench.Connection) (bool, string, error) {
 			var d model.Deployment
-			err := c.getJSON(ctx, deploymentsPath+"/"+key, &d)
+			err := c.GetJSON(ctx, bench.DeploymentsPath+"/"+key, &d)
 			return d.Revision == revision && d.Condition == model.DeploymentRunning, string(d.Condition), err
 		})
 		return time.Since(began).Seconds(), err
@@ -133,7 +136,7 @@ func (o shopsOptions) prepareSmallChanges(ctx context.Context, x *experiment, b 
 		if err != nil {
 			return err
 		}
-		rollback, err := timed(key, 3, deploymentsPath+"/"+key+"/rollback", nil)
+		rollback, err := timed(key, 3, bench.DeploymentsPath+"/"+key+"/rollback", nil)
 		created, rolledBack = append(created, creation), append(rolledBack, rollback)
 		return err
 	}
@@ -148,8 +151,8 @@ func (o shopsOptions) prepareSmallChanges(ctx context.Context, x *experiment, b 
 				return err
 			}
 		}
-		x.figure(against(shopsNew, spreadOf(created[o.turns:]).Median, spreadOf(created[:o.turns]).Median, "s"))
-		x.figure(against(shopsRollback, spreadOf(rolledBack[o.turns:]).Median, spreadOf(rolledBack[:o.turns]).Median, "s"))
+		x.AddFigure(against(shopsNew, bench.SpreadOf(created[o.turns:]).Median, bench.SpreadOf(created[:o.turns]).Median, "s"))
+		x.AddFigure(against(shopsRollback, bench.SpreadOf(rolledBack[o.turns:]).Median, bench.SpreadOf(rolledBack[:o.turns]).Median, "s"))
 		return nil
 	}, nil
 }

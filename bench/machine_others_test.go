@@ -46,12 +46,12 @@ func TestOthers(t *testing.T) {
 		"less": {machineSample{busy: 300, all: 1200, own: 251, known: true}, 0, ""},
 	} {
 		got := c.after.othersSince(before)
-		if got == nil || math.Abs(*got-c.share) > 1e-9 || othersText(got) != c.text {
-			t.Errorf("%s: got %v: %q", name, got, othersText(got))
+		if got == nil || math.Abs(*got-c.share) > 1e-9 || OthersText(got) != c.text {
+			t.Errorf("%s: got %v: %q", name, got, OthersText(got))
 		}
 	}
 	for name, after := range map[string]machineSample{"unknown": {}, "at_once": before} {
-		if got := after.othersSince(before); got != nil || othersText(got) != "" {
+		if got := after.othersSince(before); got != nil || OthersText(got) != "" {
 			t.Errorf("%s: got %g", name, *got)
 		}
 	}

@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
 // everywhereOptions describes one persistent class at every site, in a fleet and in a tenth of it.
 type everywhereOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	wave  string
 }
 
@@ -28,7 +30,7 @@ func smokeEverywhere() everywhereOptions {
 }
 
 // everywhereCosts are measured for both sizes. The other figures concern the whole fleet.
-var everywhereCosts = [4]Figure{
+var everywhereCosts = [4]bench.Figure{
 	{Name: "leader CPU for the first deployment", Unit: "s"}, {Name: "Raft log for the first deployment", Unit: "KiB"},
 	{Name: "leader CPU for a rollout", Unit: "s"}, {Name: "Raft log for a rollout", Unit: "KiB"},
 }
@@ -38,40 +40,42 @@ const (
 	everywhereOneMore = "calls to other clusters for one more site"
 )
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o everywhereOptions) Validate() error { return o.whole.Validate() }
 
-func (o everywhereOptions) describe() Run { return o.whole.describe("everywhere", 1) }
+// Describe implements bench.Experiment.
+func (o everywhereOptions) Describe() bench.Run { return o.whole.Describe("everywhere", 1) }
 
-func (o everywhereOptions) measure(ctx context.Context, x *experiment) error {
+// Measure implements bench.Experiment.
+func (o everywhereOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	sizes := [2]int{o.whole.Clusters / 10, o.whole.Clusters}
 	var costs [2][]float64
 	for i, sites := range sizes {
-		if _, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
+		if _, err := x.Host.Conduct(bench.Run{Name: x.Run.Name}, func(turn *bench.Trial) error {
 			fleet := o.whole
 			fleet.Clusters = sites + 1 // the last one is registered later
-			b, err := turn.startOrchestration(ctx, fleet)
+			b, err := startTestbed(ctx, turn, fleet)
 			if err != nil {
 				return err
 			}
-			b.options.Clusters = sites
-			peak, err := peakMemory(ctx, b.local.Processes(), func() (err error) {
+			b.Options.Clusters = sites
+			peak, err := bench.PeakMemory(ctx, b.Local.Processes(), func() (err error) {
 				costs[i], err = o.rollTwice(ctx, b)
 				return err
 			})
 			if err != nil || i == 0 {
 				return err
 			}
-			x.figure(Figure{Name: everywhereMemory, Value: peak, Unit: "MiB", Note: "without mapped files; the clusters are connected directly"})
+			x.AddFigure(bench.Figure{Name: everywhereMemory, Value: peak, Unit: "MiB", Note: "without mapped files; the clusters are connected directly"})
 			calls, err := b.addSite(ctx)
-			x.figure(Figure{Name: everywhereOneMore, Value: calls, Unit: "calls", Note: "without probes, watches and the lists of drift"})
+			x.AddFigure(bench.Figure{Name: everywhereOneMore, Value: calls, Unit: "calls", Note: "without probes, watches and the lists of drift"})
 			return err
 		}); err != nil {
 			return err
 		}
 	}
 	for n, f := range everywhereCosts {
-		x.figure(Figure{
+		x.AddFigure(bench.Figure{
 			Name: f.Name + ", large over small", Value: costs[1][n] / costs[0][n], Unit: "×",
 			Note: fmt.Sprintf("%.2f against %.2f %s", costs[1][n], costs[0][n], f.Unit),
 		})
@@ -80,10 +84,10 @@ func (o everywhereOptions) measure(ctx context.Context, x *experiment) error {
 }
 
 // rollTwice deploys the class and then a new image, and returns everywhereCosts.
-func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (costs []float64, err error) {
-	c := b.connect()
-	defer c.close()
-	if err := b.registerClusters(ctx); err != nil {
+func (o everywhereOptions) rollTwice(ctx context.Context, b *testbed) (costs []float64, err error) {
+	c := b.Connect()
+	defer c.Close()
+	if err := b.RegisterClusters(ctx); err != nil {
 		return nil, err
 	}
 	for revision := uint64(1); revision <= 2; revision++ {
@@ -95,10 +99,10 @@ func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (cos
 			if err := b.applyShops(int(revision), fmt.Sprintf(`{"wave":%q}`, o.wave))(ctx); err != nil {
 				return err
 			}
-			if err := b.awaitShops(ctx, revision, b.options.Clusters); err != nil {
+			if err := b.awaitShops(ctx, revision, b.Options.Clusters); err != nil {
 				return err
 			}
-			return pause(ctx, b.options.Settle) // the last looks and the runtime states belong to the change
+			return bench.Pause(ctx, b.Options.Settle) // the last looks and the runtime states belong to the change
 		})
 		if err != nil {
 			return nil, err
@@ -113,24 +117,24 @@ func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (cos
 }
 
 // logBytes returns the size of all log entries that a leader has proposed.
-func logBytes(ctx context.Context, c *connection) (float64, error) {
-	text, err := c.call(ctx, fasthttp.MethodGet, "/metrics", nil)
-	sum, found := metricValue(text, "oprc_cluster_entry_size_bytes"+"_sum")
+func logBytes(ctx context.Context, c *bench.Connection) (float64, error) {
+	text, err := c.Call(ctx, fasthttp.MethodGet, "/metrics", nil)
+	sum, found := bench.MetricValue(text, "oprc_cluster_entry_size_bytes"+"_sum")
 	if err == nil && !found {
-		err = wrongf("GET /metrics", "the size of log entries is missing")
+		err = bench.Wrongf("GET /metrics", "the size of log entries is missing")
 	}
 	return sum, err
 }
 
 // addSite registers the farm's last cluster, and returns the calls to the others until the class runs there.
-func (b *orchestration) addSite(ctx context.Context) (float64, error) {
-	c, last := b.connect(), b.options.Clusters
-	defer c.close()
+func (b *testbed) addSite(ctx context.Context) (float64, error) {
+	c, last := b.Connect(), b.Options.Clusters
+	defer c.Close()
 	others := func() (calls float64, _ error) {
 		for i := range last {
 			var counts map[string]uint64
-			name, _ := b.farm.cluster(i)
-			if err := b.farm.get(ctx, "/c/"+name+"/sim/counts", &counts); err != nil {
+			name, _ := b.Farm.Cluster(i)
+			if err := b.Farm.Get(ctx, "/c/"+name+"/sim/counts", &counts); err != nil {
 				return 0, err
 			}
 			for call, n := range counts {
@@ -143,7 +147,7 @@ func (b *orchestration) addSite(ctx context.Context) (float64, error) {
 	}
 	before, err := others()
 	if err == nil {
-		_, err = c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(last))
+		_, err = c.Call(ctx, fasthttp.MethodPost, bench.ClustersPath, b.Farm.Document(last))
 	}
 	if err == nil {
 		err = b.awaitShops(ctx, 2, last+1)

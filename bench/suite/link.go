@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
 // linkShape has the delay of each direction, and the time that a byte takes to the target and from it.
@@ -20,21 +22,21 @@ type link struct {
 }
 
 // startDistance returns the address of a proxy that delays each direction by oneWay.
-func (x *experiment) startDistance(ctx context.Context, target string) (string, error) {
+func (b *testbed) startDistance(ctx context.Context, target string) (string, error) {
 	var distance link
 	distance.shape.Store(&linkShape{oneWay: oneWay})
-	return x.startLink(ctx, target, &distance)
+	return b.startLink(ctx, target, &distance)
 }
 
 // startLink returns the address of a proxy to a target.
-func (x *experiment) startLink(ctx context.Context, target string, through *link) (string, error) {
+func (b *testbed) startLink(ctx context.Context, target string, through *link) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	x.atEnd(func() error { defer running.Wait(); stop(); return l.Close() })
+	b.AtEnd(func() error { defer running.Wait(); stop(); return l.Close() })
 	running.Go(func() {
 		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
 			context.AfterFunc(ctx, func() { _ = near.Close() })
@@ -62,7 +64,7 @@ func (l *link) copyLate(ctx context.Context, to, from net.Conn, isUp bool) {
 			freeAt = time.Now().Add(max(0, time.Until(freeAt)) + time.Duration(n)*perByte)
 			data, due := bytes.Clone(buffer[:n]), freeAt.Add(shape.oneWay)
 			writes <- func() {
-				pauseUntil(ctx, due)
+				bench.PauseUntil(ctx, due)
 				_, _ = to.Write(data) // the other direction notices a lost connection
 			}
 		}

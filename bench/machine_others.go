@@ -76,16 +76,16 @@ func (s machineSample) othersSince(before machineSample) *float64 {
 // quietShare is the largest share of other work at which a machine still counts as quiet.
 const quietShare = 0.05
 
-// othersText describes the share of other work, or returns "" for a quiet machine.
-func othersText(share *float64) string {
+// OthersText describes the share of other work, or returns "" for a quiet machine.
+func OthersText(share *float64) string {
 	if share == nil || *share <= quietShare {
 		return ""
 	}
 	return fmt.Sprintf("other work took %.0f %% of the processors meanwhile", *share*100)
 }
 
-// during calls fn and returns the share of other work while it ran.
-func during(fn func() error) (others *float64, took time.Duration, err error) {
+// OthersDuring calls fn and returns the share of other work while it ran.
+func OthersDuring(fn func() error) (others *float64, took time.Duration, err error) {
 	before, began := sampleMachine(), time.Now()
 	err = fn()
 	return sampleMachine().othersSince(before), time.Since(began), err

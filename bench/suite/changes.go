@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"bytes"
@@ -16,12 +16,13 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // changesOptions describes shops behind agents, each of which sells once a minute.
 type changesOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	// minute is shorter in a smoke run. The sites sell for some minutes without collection, and then as long with it.
 	minute  time.Duration
 	minutes int
@@ -47,10 +48,11 @@ const (
 	changesCost   = "more leader CPU, large over small"
 )
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o changesOptions) Validate() error { return o.whole.Validate() }
 
-func (o changesOptions) describe() Run { return o.whole.describe("changes", 1) }
+// Describe implements bench.Experiment.
+func (o changesOptions) Describe() bench.Run { return o.whole.Describe("changes", 1) }
 
 // selling is what some minutes of sales have cost the leader. The sales go through it, with or without collection.
 type selling struct {
@@ -59,7 +61,8 @@ type selling struct {
 	soldAt []time.Time
 }
 
-func (o changesOptions) measure(ctx context.Context, x *experiment) error {
+// Measure implements bench.Experiment.
+func (o changesOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	// With few sites, the collection costs less than the node's own noise. So their clock runs faster, until they
 	// sell as often as the whole fleet does, and the cost is scaled back.
 	few, hurried := max(1, o.whole.Clusters/10), o
@@ -70,27 +73,27 @@ func (o changesOptions) measure(ctx context.Context, x *experiment) error {
 	}
 	large, figures, err := o.collectAt(ctx, x, o.whole.Clusters)
 	for _, f := range append(figures, against(changesCost, 1000*large, 1000*small/float64(o.hurry), "ms/s")) {
-		x.figure(f)
+		x.AddFigure(f)
 	}
 	return err
 }
 
 // collectAt measures with a new node, and also returns the processors that the collection adds.
-func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int) (processors float64, figures []Figure, _ error) {
-	_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
-		fleet, dir := o.whole, filepath.Join(turn.dir, "backups")
+func (o changesOptions) collectAt(ctx context.Context, x *bench.Trial, sites int) (processors float64, figures []bench.Figure, _ error) {
+	_, err := x.Host.Conduct(bench.Run{Name: x.Run.Name}, func(turn *bench.Trial) error {
+		fleet, dir := o.whole, filepath.Join(turn.Dir, "backups")
 		fleet.Clusters = sites
-		turn.host.Env = append(slices.Clone(turn.host.Env), "OPRC_BACKUP_DIRECTORY="+dir, "CRM_HEALTH_CHECK_INTERVAL="+(o.minute/20).String())
-		b, err := turn.openShops(ctx, fleet, true)
+		turn.Host.Env = append(slices.Clone(turn.Host.Env), "OPRC_BACKUP_DIRECTORY="+dir, "CRM_HEALTH_CHECK_INTERVAL="+(o.minute/20).String())
+		b, err := openShops(ctx, turn, fleet, true)
 		if err != nil {
 			return err
 		}
 		var without, with selling
 		var delays []float64
-		err = inOrder(ctx, b.runShops,
+		err = bench.InOrder(ctx, b.runShops,
 			// A rollout keeps the leader busy for another minute, which would hide the cost of the collection.
 			func(ctx context.Context) error {
-				return b.host.settle(ctx, b.addr(), o.rest, b.options.Limit)
+				return b.Host.Settle(ctx, b.Addr(), o.rest, b.Options.Limit)
 			},
 			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before"); return err },
 			func(ctx context.Context) error { return o.beginCollection(ctx, b) },
@@ -100,7 +103,7 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 			return err
 		}
 		processors = max(with.processors-without.processors, 0.001)
-		figures = []Figure{
+		figures = []bench.Figure{
 			{Name: changesDelay, Value: delays[len(delays)*99/100], Unit: "s", Note: fmt.Sprintf("%d sales; the median is %.0f s", len(delays), delays[len(delays)/2])},
 			{Name: changesCPU, Value: processors, Unit: "s/s", Note: fmt.Sprintf("%.3f against %.3f", with.processors, without.processors)},
 			{Name: changesMemory, Value: with.peak - without.peak, Unit: "MiB", Note: fmt.Sprintf("peaks of %.0f against %.0f", with.peak, without.peak)},
@@ -112,7 +115,7 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 }
 
 // beginCollection waits until each site has the backup with which its changes begin.
-func (o changesOptions) beginCollection(ctx context.Context, b *orchestration) error {
+func (o changesOptions) beginCollection(ctx context.Context, b *testbed) error {
 	if err := b.applyBackups(ctx, 1, `,"changes":true`); err != nil {
 		return err
 	}
@@ -120,31 +123,31 @@ func (o changesOptions) beginCollection(ctx context.Context, b *orchestration) e
 }
 
 // sell spreads the sales of all sites evenly over each minute. Each sale makes the object PREFIX-NUMBER.
-func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix string) (s selling, _ error) {
-	node, sites := b.addr(), b.options.Clusters
-	if err := b.host.settle(ctx, node, b.options.Settle, b.options.Limit); err != nil {
+func (o changesOptions) sell(ctx context.Context, b *testbed, prefix string) (s selling, _ error) {
+	node, sites := b.Addr(), b.Options.Clusters
+	if err := b.Host.Settle(ctx, node, b.Options.Settle, b.Options.Limit); err != nil {
 		return s, err
 	}
-	before, err := b.host.appliedIndex(ctx, node)
+	before, err := b.Host.AppliedIndex(ctx, node)
 	if err != nil {
 		return s, err
 	}
 	began := time.Now()
 	s.soldAt = make([]time.Time, o.minutes*sites)
-	one := func(c *connection, n int) error {
-		site, _ := b.farm.cluster(n % sites)
-		if err := pause(ctx, time.Until(began.Add(o.minute*time.Duration(n+1)/time.Duration(sites)))); err != nil {
+	one := func(c *bench.Connection, n int) error {
+		site, _ := b.Farm.Cluster(n % sites)
+		if err := bench.Pause(ctx, time.Until(began.Add(o.minute*time.Duration(n+1)/time.Duration(sites)))); err != nil {
 			return err
 		}
 		s.soldAt[n] = time.Now()
-		_, err := c.call(ctx, fasthttp.MethodPost, fmt.Sprintf("%s/invoke/add?cluster=%s&object=%s-%d", firstShopPath, site, prefix, n), nil)
+		_, err := c.Call(ctx, fasthttp.MethodPost, fmt.Sprintf("%s/invoke/add?cluster=%s&object=%s-%d", firstShopPath, site, prefix, n), nil)
 		return err
 	}
 	cpu, err := b.cpuDuring(func() (err error) {
-		s.peak, err = peakMemory(ctx, b.local.Processes(), func() error { return b.forEach(ctx, len(s.soldAt), one) })
+		s.peak, err = bench.PeakMemory(ctx, b.Local.Processes(), func() error { return b.ForEach(ctx, len(s.soldAt), one) })
 		return err
 	})
-	after, unknown := b.host.appliedIndex(ctx, node)
+	after, unknown := b.Host.AppliedIndex(ctx, node)
 	s.processors, s.writes = cpu/time.Since(began).Seconds(), float64(after-before)
 	return s, cmp.Or(err, unknown)
 }
@@ -152,9 +155,9 @@ func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix strin
 var soldID = regexp.MustCompile(`"id":"sale-(\d+)"`)
 
 // awaitSales returns the seconds that each sale took to its first file, sorted.
-func awaitSales(ctx context.Context, b *orchestration, dir string, soldAt []time.Time) (delays []float64, _ error) {
+func awaitSales(ctx context.Context, b *testbed, dir string, soldAt []time.Time) (delays []float64, _ error) {
 	isRead, hasArrived := map[string]bool{}, map[int]bool{}
-	err := b.until(ctx, "all sales are in a file", time.Second/4, func(*connection) (bool, string, error) {
+	err := b.Until(ctx, "all sales are in a file", time.Second/4, func(*bench.Connection) (bool, string, error) {
 		names, _ := filepath.Glob(filepath.Join(dir, "changes/*/*/*/*.jsonl.gz")) // the pattern is valid
 		for _, name := range slices.DeleteFunc(names, func(name string) bool { return isRead[name] }) {
 			lines, writtenAt, err := readChanges(name)
@@ -168,7 +171,7 @@ func awaitSales(ctx context.Context, b *orchestration, dir string, soldAt []time
 				}
 			}
 		}
-		return len(delays) == len(soldAt), countText(len(delays), "sale"), nil
+		return len(delays) == len(soldAt), bench.CountText(len(delays), "sale"), nil
 	})
 	slices.Sort(delays)
 	return delays, err

@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
 // packageOptions describes a package with so many classes, each with a function and a deployment.
@@ -24,14 +26,17 @@ func suitePackage() packageOptions { return packageOptions{classes: 1000, turns:
 
 func smokePackage() packageOptions { return packageOptions{classes: 100, turns: 1, repeats: 1} }
 
-// packagePromise is the promised processor time for ten times the classes and deployments.
-const packagePromise = 13
+// packageGoal is the promised processor time for ten times the classes and deployments.
+const packageGoal = 13
 
-// Validate implements Experiment.
-func (o packageOptions) Validate() error { return within("number of classes", o.classes, 10, 1000) }
+// Validate implements bench.Experiment.
+func (o packageOptions) Validate() error {
+	return bench.CheckRange("number of classes", o.classes, 10, 1000)
+}
 
-func (o packageOptions) describe() Run {
-	return Run{Name: "package, 1 node", Clients: 1, Turns: o.turns, Settings: settings(map[string]any{"classes": o.classes})}
+// Describe implements bench.Experiment.
+func (o packageOptions) Describe() bench.Run {
+	return bench.Run{Name: "package, 1 node", Clients: 1, Turns: o.turns, Settings: bench.SettingsOf(map[string]any{"classes": o.classes})}
 }
 
 // packageCommands are the measured commands, in their order. The package is new to plan and apply,
@@ -46,13 +51,13 @@ var packageCommands = []struct {
 	{"diff", []string{"--image", "registry.example/cart:2"}, 1},
 }
 
-// measure compares the processor time that the commands cost a node, for a tenth of the package and
+// Measure compares the processor time that the commands cost a node, for a tenth of the package and
 // for all of it. Every turn has a new node, so that earlier packages cost nothing.
-func (o packageOptions) measure(ctx context.Context, x *experiment) error {
+func (o packageOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	costs := [2]map[string][]float64{{}, {}}
 	for range o.turns {
 		for i, parts := range []int{10, 1} {
-			_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
+			_, err := x.Host.Conduct(bench.Run{Name: x.Run.Name}, func(turn *bench.Trial) error {
 				return runPackageCommands(ctx, turn, o.classes/parts, o.repeats*parts, costs[i])
 			})
 			if err != nil {
@@ -62,23 +67,23 @@ func (o packageOptions) measure(ctx context.Context, x *experiment) error {
 	}
 	for _, command := range packageCommands {
 		name, small, large := "CPU for "+command.name, costs[0][command.name], costs[1][command.name]
-		x.median(Figure{Name: name + ", small", Unit: "s"}, small)
-		x.median(Figure{Name: name + ", large", Unit: "s"}, large)
-		x.median(Figure{Name: name + ", large over small", Unit: "×", Most: promised(packagePromise)}, ratios(large, small))
+		x.AddMedian(bench.Figure{Name: name + ", small", Unit: "s"}, small)
+		x.AddMedian(bench.Figure{Name: name + ", large", Unit: "s"}, large)
+		x.AddMedian(bench.Figure{Name: name + ", large over small", Unit: "×", Most: bench.Bound(packageGoal)}, bench.Ratios(large, small))
 	}
 	return nil
 }
 
 // runPackageCommands adds to costs the processor seconds that one run of each command costs a new node.
-func runPackageCommands(ctx context.Context, x *experiment, classes, repeats int, costs map[string][]float64) error {
-	o := DefaultOrchestrateOptions()
+func runPackageCommands(ctx context.Context, x *bench.Trial, classes, repeats int, costs map[string][]float64) error {
+	o := bench.DefaultOrchestrateOptions()
 	o.Clusters, o.Deployments = o.UnitsEach, classes
-	b, err := x.startOrchestration(ctx, o)
+	b, err := startTestbed(ctx, x, o)
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(x.dir, "package.yml")
-	if err := errors.Join(os.WriteFile(file, b.largePackage(), 0o600), b.registerClusters(ctx)); err != nil {
+	file := filepath.Join(x.Dir, "package.yml")
+	if err := errors.Join(os.WriteFile(file, b.largePackage(), 0o600), b.RegisterClusters(ctx)); err != nil {
 		return err
 	}
 	for _, command := range packageCommands {
@@ -86,17 +91,17 @@ func runPackageCommands(ctx context.Context, x *experiment, classes, repeats int
 		if command.name == "apply" {
 			runs = 1
 		}
-		if err := x.host.settle(ctx, b.addr(), 200*time.Millisecond, restLimit); err != nil {
+		if err := x.Host.Settle(ctx, b.Addr(), 200*time.Millisecond, bench.RestLimit); err != nil {
 			return err
 		}
-		cpu, _, err := cpuSeconds(b.local.Processes(), func() error {
+		cpu, _, err := bench.CPUSeconds(b.Local.Processes(), func() error {
 			for range runs {
-				cmd := exec.CommandContext(ctx, x.host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.addr()}, command.args...)...)
+				cmd := exec.CommandContext(ctx, x.Host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.Addr()}, command.args...)...)
 				var messages strings.Builder
-				cmd.Env, cmd.Stderr = append(slices.Clone(x.host.Env), "HOME="+x.dir), &messages
+				cmd.Env, cmd.Stderr = append(slices.Clone(x.Host.Env), "HOME="+x.Dir), &messages
 				// A failure has the same exit code as a difference, but it comes with a message.
 				if err := cmd.Run(); cmd.ProcessState.ExitCode() != command.exitCode || err != nil && messages.Len() > 0 {
-					return fmt.Errorf("%s: %w: %s", command.name, exitError(err), excerpt([]byte(messages.String())))
+					return fmt.Errorf("%s: %w: %s", command.name, bench.ExitError(err), bench.Excerpt([]byte(messages.String())))
 				}
 			}
 			return nil
@@ -106,13 +111,13 @@ func runPackageCommands(ctx context.Context, x *experiment, classes, repeats int
 		}
 		costs[command.name] = append(costs[command.name], cpu/float64(runs))
 	}
-	return b.compare(ctx)
+	return b.CheckUnits(ctx)
 }
 
 // largePackage returns a package with a class for each deployment, which runs in both clusters.
-func (b *orchestration) largePackage() []byte {
-	first, _ := b.farm.cluster(0)
-	second, _ := b.farm.cluster(1)
+func (b *testbed) largePackage() []byte {
+	first, _ := b.Farm.Cluster(0)
+	second, _ := b.Farm.Cluster(1)
 	text := []byte("name: large\nversion: '1'\n")
 	for _, list := range [][2]string{
 		{"classes", "key: C%[1]d, function_bindings: [{name: add, function_key: C%[1]d.add, access_modifier: PUBLIC}]"},
@@ -120,7 +125,7 @@ func (b *orchestration) largePackage() []byte {
 		{"deployments", "key: d%[1]d, package_name: large, class_key: C%[1]d, target_envs: [" + first + ", " + second + "]"},
 	} {
 		text = append(text, list[0]+":\n"...)
-		for i := range b.options.Deployments {
+		for i := range b.Options.Deployments {
 			text = fmt.Appendf(text, "- {"+list[1]+"}\n", i)
 		}
 	}

@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -20,9 +21,9 @@ type shopsRelease struct {
 
 // releaseToShops starts a fleet, and measures its first release. prepare may be nil. It is called before the
 // release, and its result once the first site runs.
-func (x *experiment) releaseToShops(ctx context.Context, o OrchestrateOptions, agents bool, prepare func(*orchestration) (func() error, error)) (r shopsRelease, _ error) {
-	_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
-		b, err := turn.openShops(ctx, o, agents)
+func releaseToShops(ctx context.Context, x *bench.Trial, o bench.OrchestrateOptions, agents bool, prepare func(*testbed) (func() error, error)) (r shopsRelease, _ error) {
+	_, err := x.Host.Conduct(bench.Run{Name: x.Run.Name}, func(turn *bench.Trial) error {
+		b, err := openShops(ctx, turn, o, agents)
 		meanwhile := func() error { return nil }
 		if err == nil && prepare != nil {
 			meanwhile, err = prepare(b)
@@ -31,9 +32,9 @@ func (x *experiment) releaseToShops(ctx context.Context, o OrchestrateOptions, a
 			return err
 		}
 		began := time.Now()
-		r.peak, err = peakMemory(ctx, b.local.Processes(), func() (err error) {
+		r.peak, err = bench.PeakMemory(ctx, b.Local.Processes(), func() (err error) {
 			r.cpu, err = b.cpuDuring(func() error {
-				if err := inOrder(ctx, b.applyShops(1, `{}`), b.awaitFirstShop); err != nil {
+				if err := bench.InOrder(ctx, b.applyShops(1, `{}`), b.awaitFirstShop); err != nil {
 					return err
 				}
 				r.firstSite = time.Since(began).Seconds()
@@ -47,7 +48,7 @@ func (x *experiment) releaseToShops(ctx context.Context, o OrchestrateOptions, a
 		if r.seconds = time.Since(began).Seconds(); err != nil {
 			return err
 		}
-		x.host.progress("%s: %d sites run after %.1f s, with %.1f s of the leader's", x.run.Name, o.Clusters, r.seconds, r.cpu)
+		x.Host.Logf("%s: %d sites run after %.1f s, with %.1f s of the leader's", x.Run.Name, o.Clusters, r.seconds, r.cpu)
 		r.faults, err = b.countEvents(ctx, "RolloutFailed", "ClusterUnhealthy")
 		return err
 	})
@@ -55,18 +56,18 @@ func (x *experiment) releaseToShops(ctx context.Context, o OrchestrateOptions, a
 }
 
 // openShops starts a node and its sites.
-func (x *experiment) openShops(ctx context.Context, o OrchestrateOptions, agents bool) (*orchestration, error) {
-	b, err := x.startOrchestration(ctx, o)
+func openShops(ctx context.Context, x *bench.Trial, o bench.OrchestrateOptions, agents bool) (*testbed, error) {
+	b, err := startTestbed(ctx, x, o)
 	switch {
 	case err != nil:
 		return nil, err
 	case agents:
 		return b, b.startAgents(ctx)
 	}
-	return b, b.registerClusters(ctx)
+	return b, b.RegisterClusters(ctx)
 }
 
-const firstShopPath = deploymentsPath + "/shop-0"
+const firstShopPath = bench.DeploymentsPath + "/shop-0"
 
 func shopClass(i int) string { return fmt.Sprintf("shop-%d", i) }
 
@@ -84,8 +85,8 @@ func persistentPackage(name string, keys []string, imageTag int, settings string
 }
 
 // post sends a request to the first node.
-func (b *orchestration) post(ctx context.Context, path string, body []byte) error {
-	_, err := send(ctx, b.addr(), b.host.opTimeout(), fasthttp.MethodPost, path, body)
+func (b *testbed) post(ctx context.Context, path string, body []byte) error {
+	_, err := bench.Send(ctx, b.Addr(), b.Host.Timeout(), fasthttp.MethodPost, path, body)
 	return err
 }
 
@@ -93,8 +94,8 @@ const applyPath = "/api/v1/apply"
 
 // applyShops returns a step that gives all classes of the shops an image, in one request. They get no default backups,
 // because the experiments that time the first backup must decide when it begins.
-func (b *orchestration) applyShops(imageTag int, rollout string) func(context.Context) error {
-	keys := make([]string, b.options.Deployments)
+func (b *testbed) applyShops(imageTag int, rollout string) func(context.Context) error {
+	keys := make([]string, b.Options.Deployments)
 	for i := range keys {
 		keys[i] = shopClass(i)
 	}
@@ -104,26 +105,26 @@ func (b *orchestration) applyShops(imageTag int, rollout string) func(context.Co
 }
 
 // awaitFirstShop watches the site that comes first by name.
-func (b *orchestration) awaitFirstShop(ctx context.Context) error {
-	name, _ := b.farm.cluster(0)
-	return b.until(ctx, "the first site runs", 250*time.Millisecond, func(c *connection) (bool, string, error) {
+func (b *testbed) awaitFirstShop(ctx context.Context) error {
+	name, _ := b.Farm.Cluster(0)
+	return b.Until(ctx, "the first site runs", 250*time.Millisecond, func(c *bench.Connection) (bool, string, error) {
 		var units []model.UnitStatus
-		err := c.getJSON(ctx, clustersPath+"/"+name+"/units", &units)
+		err := c.GetJSON(ctx, bench.ClustersPath+"/"+name+"/units", &units)
 		units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase != model.UnitRunning })
-		return len(units) == b.options.Deployments, countText(len(units), "unit"), err
+		return len(units) == b.Options.Deployments, bench.CountText(len(units), "unit"), err
 	})
 }
 
 // awaitShops waits until so many sites run a revision of all classes.
-func (b *orchestration) awaitShops(ctx context.Context, revision uint64, sites int) error {
-	for i := range b.options.Deployments {
-		err := b.until(ctx, shopClass(i)+" runs at its sites", 250*time.Millisecond, func(c *connection) (bool, string, error) {
+func (b *testbed) awaitShops(ctx context.Context, revision uint64, sites int) error {
+	for i := range b.Options.Deployments {
+		err := b.Until(ctx, shopClass(i)+" runs at its sites", 250*time.Millisecond, func(c *bench.Connection) (bool, string, error) {
 			var d model.Deployment
-			if err := c.getJSON(ctx, deploymentsPath+"/"+shopClass(i), &d); err != nil || d.Sites() == nil {
+			if err := c.GetJSON(ctx, bench.DeploymentsPath+"/"+shopClass(i), &d); err != nil || d.Sites() == nil {
 				return false, "", err
 			}
 			if d.Revision > revision {
-				return false, "", wrongf("deployment "+d.Key, "it was rolled back")
+				return false, "", bench.Wrongf("deployment "+d.Key, "it was rolled back")
 			}
 			return d.Revision == revision && d.Condition == model.DeploymentRunning && int(d.Sites().Running) >= sites, d.Sites().String(), nil
 		})
@@ -135,41 +136,41 @@ func (b *orchestration) awaitShops(ctx context.Context, revision uint64, sites i
 }
 
 // runShops makes the first release, and waits until it runs at every site.
-func (b *orchestration) runShops(ctx context.Context) error {
+func (b *testbed) runShops(ctx context.Context) error {
 	if err := b.applyShops(1, `{}`)(ctx); err != nil {
 		return err
 	}
-	return b.awaitShops(ctx, 1, b.options.Clusters)
+	return b.awaitShops(ctx, 1, b.Options.Clusters)
 }
 
 // applyBackups gives the first class of the shops an image and backups. more holds further members of "backup", each
 // after a comma.
-func (b *orchestration) applyBackups(ctx context.Context, imageTag int, more string) error {
+func (b *testbed) applyBackups(ctx context.Context, imageTag int, more string) error {
 	fields := `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h"` + more + `}`
 	return b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, imageTag, fields))
 }
 
 // awaitBackups waits until the first class of the shops has as many backups of the wanted kind as there are sites.
-func (b *orchestration) awaitBackups(ctx context.Context, what string, every time.Duration, isWanted func(model.ObjectBackup) bool) error {
-	return b.until(ctx, what, every, func(c *connection) (bool, string, error) {
+func (b *testbed) awaitBackups(ctx context.Context, what string, every time.Duration, isWanted func(model.ObjectBackup) bool) error {
+	return b.Until(ctx, what, every, func(c *bench.Connection) (bool, string, error) {
 		var all []model.ObjectBackup
-		err := c.getJSON(ctx, firstShopPath+"/backups", &all)
+		err := c.GetJSON(ctx, firstShopPath+"/backups", &all)
 		done := len(slices.DeleteFunc(all, func(backup model.ObjectBackup) bool { return !isWanted(backup) }))
-		return done >= b.options.Clusters, countText(done, "site"), err
+		return done >= b.Options.Clusters, bench.CountText(done, "site"), err
 	})
 }
 
 // countEvents returns the number of recorded events with one of the reasons. It prints the first few of each
 // reason, because the node is gone when the report is read.
-func (b *orchestration) countEvents(ctx context.Context, reasons ...string) (count float64, _ error) {
+func (b *testbed) countEvents(ctx context.Context, reasons ...string) (count float64, _ error) {
 	for _, reason := range reasons {
 		var events []model.Event
-		if err := get(ctx, b.addr(), b.host.opTimeout(), "/api/v1/events?limit=1000&reason="+reason, &events); err != nil {
+		if err := bench.Get(ctx, b.Addr(), b.Host.Timeout(), "/api/v1/events?limit=1000&reason="+reason, &events); err != nil {
 			return 0, err
 		}
 		count += float64(len(events))
 		for _, e := range events[:min(len(events), 5)] {
-			b.host.progress("%s %s %s/%s: %s", e.At.Format(time.TimeOnly), e.Reason, e.Kind, e.Name, e.Message)
+			b.Host.Logf("%s %s %s/%s: %s", e.At.Format(time.TimeOnly), e.Reason, e.Kind, e.Name, e.Message)
 		}
 	}
 	return count, nil

@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
-// SuiteOptions scales the suite; what it measures is fixed, so that reports can
+// Options scales the suite; what it measures is fixed, so that reports can
 // be compared.
-type SuiteOptions struct {
+type Options struct {
 	// Only lists the steps to measure; empty means all.
 	Only []string
 	// Warmup, Turn and Turns apply to the loads.
@@ -25,26 +27,26 @@ type SuiteOptions struct {
 	Smoke bool
 }
 
-// DefaultSuiteOptions returns options for a run of about twenty minutes on two processors.
-func DefaultSuiteOptions() SuiteOptions {
-	return SuiteOptions{
+// DefaultOptions returns options for a run of about twenty minutes on two processors.
+func DefaultOptions() Options {
+	return Options{
 		Warmup: 400 * time.Millisecond, Turn: 1500 * time.Millisecond, Turns: 3,
 		Documents: 1000, DocumentBytes: 2 << 10,
 	}
 }
 
-// SmokeSuiteOptions returns options for a run of about two minutes. That is enough to see that
+// SmokeOptions returns options for a run of about two minutes. That is enough to see that
 // everything works, but too short for meaningful figures.
-func SmokeSuiteOptions() SuiteOptions {
-	return SuiteOptions{
+func SmokeOptions() Options {
+	return Options{
 		Warmup: 20 * time.Millisecond, Turn: 100 * time.Millisecond, Turns: 2,
 		Documents: 300, DocumentBytes: 2 << 10, Smoke: true,
 	}
 }
 
 // Validate returns what is wrong with o.
-func (o SuiteOptions) Validate() error {
-	names := SuiteSteps()
+func (o Options) Validate() error {
+	names := Steps()
 	for _, name := range o.Only {
 		if !slices.Contains(names, name) {
 			return fmt.Errorf("step %q is not one of %s", name, strings.Join(names, ", "))
@@ -56,7 +58,7 @@ func (o SuiteOptions) Validate() error {
 	if o.Turns < 1 {
 		return fmt.Errorf("number of turns is %d, must be at least 1", o.Turns)
 	}
-	return Load{Clients: 1, Warmup: o.Warmup, Duration: o.Turn}.Validate()
+	return bench.Load{Clients: 1, Warmup: o.Warmup, Duration: o.Turn}.Validate()
 }
 
 // suiteStep is a part of the suite that can be measured by itself.
@@ -68,8 +70,8 @@ type suiteStep struct {
 	run                   func(ctx context.Context, s *suite) error
 }
 
-// SuiteSteps are the values of SuiteOptions.Only, in the order of measuring.
-func SuiteSteps() []string {
+// Steps are the values of Options.Only, in the order of measuring.
+func Steps() []string {
 	var names []string
 	for _, step := range suiteSteps() {
 		names = append(names, step.name)
@@ -77,33 +79,33 @@ func SuiteSteps() []string {
 	return names
 }
 
-// Suite measures the project's promises, step by step. If a step fails, the other steps still run
+// Run measures the project's goals, step by step. If a step fails, the other steps still run
 // and the suite fails at the end. Slowness is not a failure. The report always holds what was
 // measured.
-func Suite(ctx context.Context, h Host, o SuiteOptions) (*Report, error) {
+func Run(ctx context.Context, h bench.Host, o Options) (*bench.Report, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	s := &suite{host: h, options: o, report: NewReport(h.Version, time.Now())}
+	s := &suite{host: h, options: o, report: bench.NewReport(h.Version, time.Now())}
 	s.report.Smoke = o.Smoke
-	others, took, err := during(func() error { return s.all(ctx) })
+	others, took, err := bench.OthersDuring(func() error { return s.all(ctx) })
 	s.report.Seconds, s.report.OthersShare = took.Seconds(), others
-	s.report.Promises = promisesOf(s.report)
+	s.report.Goals = goalsOf(s.report)
 	if len(o.Only) > 0 { // the error names a step that has failed
-		s.report.Promises = slices.DeleteFunc(s.report.Promises, func(p Promise) bool { return p.Value == nil })
+		s.report.Goals = slices.DeleteFunc(s.report.Goals, func(p bench.Goal) bool { return p.Value == nil })
 	} else if err == nil {
-		err = unmeasured(s.report.Promises)
+		err = unmeasured(s.report.Goals)
 	}
 	return s.report, err
 }
 
-// unmeasured fails if a promise has no figure although all steps ran. That means that a step and
-// the table of promises disagree.
-func unmeasured(promises []Promise) error {
+// unmeasured fails if a goal has no figure although all steps ran. That means that a step and
+// the table of goals disagree.
+func unmeasured(goals []bench.Goal) error {
 	var names []string
-	for _, p := range promises {
+	for _, p := range goals {
 		if p.Value == nil {
-			names = append(names, p.name())
+			names = append(names, p.Name())
 		}
 	}
 	if len(names) > 0 {
@@ -112,11 +114,11 @@ func unmeasured(promises []Promise) error {
 	return nil
 }
 
-// suite is one call of Suite.
+// suite is one call of Run.
 type suite struct {
-	host    Host
-	options SuiteOptions
-	report  *Report
+	host    bench.Host
+	options Options
+	report  *bench.Report
 }
 
 func (s *suite) all(ctx context.Context) error {
@@ -127,9 +129,9 @@ func (s *suite) all(ctx context.Context) error {
 	began := time.Now()
 	var errs []error
 	for i, step := range chosen {
-		s.host.progress("== step %d of %d: %s (%s)", i+1, len(chosen), step.name, s.left(chosen, i, time.Since(began)))
+		s.host.Logf("== step %d of %d: %s (%s)", i+1, len(chosen), step.name, s.left(chosen, i, time.Since(began)))
 		known := len(s.report.Runs)
-		others, _, err := during(func() error { return step.run(ctx, s) })
+		others, _, err := bench.OthersDuring(func() error { return step.run(ctx, s) })
 		for i := known; i < len(s.report.Runs); i++ {
 			s.report.Runs[i].OthersShare = others
 		}
@@ -137,8 +139,8 @@ func (s *suite) all(ctx context.Context) error {
 			return errors.Join(append(errs, context.Cause(ctx))...)
 		}
 		if err != nil {
-			s.host.progress("== step %s did not work: %v", step.name, err)
-			s.report.Failures = append(s.report.Failures, Failure{Step: step.name, Error: err.Error()})
+			s.host.Logf("== step %s did not work: %v", step.name, err)
+			s.report.Failures = append(s.report.Failures, bench.Failure{Step: step.name, Error: err.Error()})
 			errs = append(errs, fmt.Errorf("step %s: %w", step.name, err))
 		}
 	}
@@ -167,7 +169,7 @@ func (s *suite) left(steps []suiteStep, i int, elapsed time.Duration) string {
 }
 
 // experimentStep turns an experiment into a step.
-func experimentStep(name string, seconds, smokeSeconds float64, full, smoke Experiment) suiteStep {
+func experimentStep(name string, seconds, smokeSeconds float64, full, smoke bench.Experiment) suiteStep {
 	return suiteStep{name: name, seconds: seconds, smokeSeconds: smokeSeconds, run: func(ctx context.Context, s *suite) error {
 		e := full
 		if s.options.Smoke {
@@ -176,6 +178,6 @@ func experimentStep(name string, seconds, smokeSeconds float64, full, smoke Expe
 		if err := e.Validate(); err != nil {
 			return err
 		}
-		return s.host.perform(ctx, e, s.report)
+		return s.host.PerformInto(ctx, e, s.report)
 	}}
 }

@@ -1,9 +1,8 @@
-package bench
+package suite
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/edge/agent"
 	"github.com/oprc/oprc-pm/model"
@@ -21,7 +21,7 @@ import (
 
 // agentsOptions describes a fleet that is first connected directly, and then through agents.
 type agentsOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	// rest is how long the nodes' memory is watched, and calls is the number of invocations in each way.
 	rest  time.Duration
 	calls int
@@ -39,7 +39,7 @@ func smokeAgents() agentsOptions {
 	return agentsOptions{whole: o, calls: 3}
 }
 
-// The figures that have a promise.
+// The figures that have a goal.
 const (
 	agentsMemory = "more memory of a node than with direct clusters"
 	agentsBack   = "all sites back after a restart of all nodes"
@@ -47,36 +47,38 @@ const (
 	agentInvoke  = "median of invoke through an agent, over direct"
 )
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o agentsOptions) Validate() error { return o.whole.Validate() }
 
-func (o agentsOptions) describe() Run { return o.whole.describe("agents", 1) }
+// Describe implements bench.Experiment.
+func (o agentsOptions) Describe() bench.Run { return o.whole.Describe("agents", 1) }
 
-func (o agentsOptions) measure(ctx context.Context, x *experiment) error {
+// Measure implements bench.Experiment.
+func (o agentsOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	if err := o.measureOne(ctx, x); err != nil {
 		return err
 	}
-	b, err := x.startOrchestration(ctx, o.whole)
+	b, err := startTestbed(ctx, x, o.whole)
 	if err != nil {
 		return err
 	}
 	// Each measurement follows a restart, so that neither has the garbage of the other.
 	var memory [2][]float64
-	for i, connect := range []func(context.Context) error{b.registerClusters, b.startAgents} {
+	for i, connect := range []func(context.Context) error{b.RegisterClusters, b.startAgents} {
 		if err := connect(ctx); err != nil {
 			return err
 		}
 		began := time.Now()
-		if err := b.local.restart(ctx); err != nil {
+		if err := b.Local.Restart(ctx); err != nil {
 			return err
 		}
 		if err := b.awaitProbed(ctx, began, i == 1); err != nil {
 			return err
 		}
 		if i == 1 {
-			x.figure(Figure{Name: agentsBack, Value: time.Since(began).Seconds(), Unit: "s"})
+			x.AddFigure(bench.Figure{Name: agentsBack, Value: time.Since(began).Seconds(), Unit: "s"})
 		}
-		if memory[i], err = peakOfEach(ctx, b.local.Processes(), o.rest); err != nil {
+		if memory[i], err = peakOfEach(ctx, b.Local.Processes(), o.rest); err != nil {
 			return err
 		}
 	}
@@ -84,17 +86,17 @@ func (o agentsOptions) measure(ctx context.Context, x *experiment) error {
 	for i := range more {
 		more[i] -= memory[0][i]
 	}
-	x.figure(Figure{Name: agentsMemory, Value: slices.Max(more), Unit: "MiB", Note: fmt.Sprintf("without TLS; peaks of %.0f against %.0f", memory[1], memory[0])})
+	x.AddFigure(bench.Figure{Name: agentsMemory, Value: slices.Max(more), Unit: "MiB", Note: fmt.Sprintf("without TLS; peaks of %.0f against %.0f", memory[1], memory[0])})
 	return nil
 }
 
 // peakOfEach returns the peak memory of each process in a period, sorted, so that the leader comes last.
-func peakOfEach(ctx context.Context, processes []Process, period time.Duration) ([]float64, error) {
+func peakOfEach(ctx context.Context, processes []bench.Process, period time.Duration) ([]float64, error) {
 	peaks := make([]float64, len(processes))
 	var watching errgroup.Group
 	for i := range processes {
 		watching.Go(func() (err error) {
-			peaks[i], err = peakMemory(ctx, processes[i:i+1], func() error { return pause(ctx, period) })
+			peaks[i], err = bench.PeakMemory(ctx, processes[i:i+1], func() error { return bench.Pause(ctx, period) })
 			return err
 		})
 	}
@@ -103,44 +105,21 @@ func peakOfEach(ctx context.Context, processes []Process, period time.Duration) 
 	return peaks, err
 }
 
-// restart kills all nodes, and starts them again with the same addresses of the API.
-func (l *Local) restart(ctx context.Context) (err error) {
-	for _, node := range l.nodes {
-		err = errors.Join(err, node.kill())
-	}
-	var starting errgroup.Group
-	for i, node := range l.nodes {
-		starting.Go(func() error {
-			cfg := node.cfg
-			cfg.args = slices.Concat(cfg.args, []string{"--http-addr", node.ready.HTTPAddr})
-			started, err := startChild(ctx, cfg)
-			if err == nil {
-				l.nodes[i] = started
-			}
-			return err
-		})
-	}
-	if err = errors.Join(err, starting.Wait()); err != nil {
-		return err
-	}
-	return l.awaitOK(ctx, readyPath)
-}
-
 // awaitProbed waits until all clusters are healthy, and their agents have connected after a time.
-func (b *orchestration) awaitProbed(ctx context.Context, after time.Time, agents bool) error {
-	return b.until(ctx, "all clusters probed", 500*time.Millisecond, func(c *connection) (bool, string, error) {
+func (b *testbed) awaitProbed(ctx context.Context, after time.Time, agents bool) error {
+	return b.Until(ctx, "all clusters probed", 500*time.Millisecond, func(c *bench.Connection) (bool, string, error) {
 		var clusters []model.ClusterInfo
-		err := c.getJSON(ctx, clustersPath, &clusters)
+		err := c.GetJSON(ctx, bench.ClustersPath, &clusters)
 		clusters = slices.DeleteFunc(clusters, func(c model.ClusterInfo) bool {
 			a := c.Health.Agent
 			return c.Health.Status != model.ClusterHealthy || agents && (a == nil || !a.Connected || a.Since.Before(after))
 		})
-		return len(clusters) == b.options.Clusters, fmt.Sprintf("%d of %d", len(clusters), b.options.Clusters), err
+		return len(clusters) == b.Options.Clusters, fmt.Sprintf("%d of %d", len(clusters), b.Options.Clusters), err
 	})
 }
 
-func joinCluster(ctx context.Context, c *connection, name string) (ticket model.JoinTicket, _ error) {
-	answer, err := c.call(ctx, fasthttp.MethodPost, clustersPath+"/"+name+"/agent", fmt.Appendf(nil, `{"namespace":%q}`, name))
+func joinCluster(ctx context.Context, c *bench.Connection, name string) (ticket model.JoinTicket, _ error) {
+	answer, err := c.Call(ctx, fasthttp.MethodPost, bench.ClustersPath+"/"+name+"/agent", fmt.Appendf(nil, `{"namespace":%q}`, name))
 	if err == nil {
 		err = json.Unmarshal(answer, &ticket)
 	}
@@ -148,24 +127,24 @@ func joinCluster(ctx context.Context, c *connection, name string) (ticket model.
 }
 
 // startAgents switches all clusters to agents, which run in this process.
-func (b *orchestration) startAgents(ctx context.Context) error {
-	return b.startAgentsAt(ctx, b.local.Addrs())
+func (b *testbed) startAgents(ctx context.Context) error {
+	return b.startAgentsAt(ctx, b.Local.Addrs())
 }
 
 // startAgentsAt is startAgents with the addresses that the agents take in turn.
-func (b *orchestration) startAgentsAt(ctx context.Context, addrs []string) error {
+func (b *testbed) startAgentsAt(ctx context.Context, addrs []string) error {
 	life, stop := context.WithCancel(ctx)
 	var agents errgroup.Group
-	b.atEnd(func() error { stop(); return agents.Wait() })
-	err := b.forEach(ctx, b.options.Clusters, func(c *connection, i int) error {
-		name, _ := b.farm.cluster(i)
+	b.AtEnd(func() error { stop(); return agents.Wait() })
+	err := b.ForEach(ctx, b.Options.Clusters, func(c *bench.Connection, i int) error {
+		name, _ := b.Farm.Cluster(i)
 		ticket, err := joinCluster(ctx, c, name)
 		if err != nil {
 			return err
 		}
 		cfg := agent.Config{
 			Cluster: name, Version: "bench", Token: ticket.Token, Servers: []string{"http://" + addrs[i%len(addrs)]},
-			CRMAddr: fmt.Sprint(b.farm.crms[name]), Dir: filepath.Join(b.secrets, name), Logger: slog.New(slog.DiscardHandler),
+			CRMAddr: fmt.Sprint(b.Farm.CRMs[name]), Dir: filepath.Join(b.Secrets, name), Logger: slog.New(slog.DiscardHandler),
 		}
 		if cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: b.kubeconfig(name)}); err != nil {
 			return err
@@ -181,6 +160,6 @@ func (b *orchestration) startAgentsAt(ctx context.Context, addrs []string) error
 	return b.awaitProbed(ctx, time.Time{}, true)
 }
 
-func (b *orchestration) kubeconfig(cluster string) string {
-	return filepath.Join(b.secrets, cluster, "kubeconfig")
+func (b *testbed) kubeconfig(cluster string) string {
+	return filepath.Join(b.Secrets, cluster, "kubeconfig")
 }

@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -8,23 +8,25 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
 func TestSuiteRefuses(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(*SuiteOptions){
-		"step":      func(o *SuiteOptions) { o.Only = []string{"put", "dance"} },
-		"documents": func(o *SuiteOptions) { o.Documents = maxSuiteClients - 1 },
-		"turns":     func(o *SuiteOptions) { o.Turns = 0 },
-		"duration":  func(o *SuiteOptions) { o.Turn = 0 },
+	for name, change := range map[string]func(*Options){
+		"step":      func(o *Options) { o.Only = []string{"put", "dance"} },
+		"documents": func(o *Options) { o.Documents = maxSuiteClients - 1 },
+		"turns":     func(o *Options) { o.Turns = 0 },
+		"duration":  func(o *Options) { o.Turn = 0 },
 	} {
-		o := SmokeSuiteOptions()
+		o := SmokeOptions()
 		change(&o)
-		if report, err := Suite(t.Context(), Host{Dir: t.TempDir()}, o); err == nil || report != nil {
+		if report, err := Run(t.Context(), bench.Host{Dir: t.TempDir()}, o); err == nil || report != nil {
 			t.Errorf("%s: got report %v and error %v", name, report, err)
 		}
 	}
-	if err := DefaultSuiteOptions().Validate(); err != nil {
+	if err := DefaultOptions().Validate(); err != nil {
 		t.Errorf("defaults: %v", err)
 	}
 }
@@ -35,21 +37,21 @@ func TestSuiteGoesOn(t *testing.T) {
 	t.Parallel()
 	var lines []string
 	absent := filepath.Join(t.TempDir(), "absent")
-	h := Host{
+	h := bench.Host{
 		Executable: absent, EtcdBinary: absent, Dir: t.TempDir(),
 		Progress: func(format string, _ ...any) { lines = append(lines, format) },
 	}
-	o := SmokeSuiteOptions()
+	o := SmokeOptions()
 	o.Only = []string{"put", "get"}
-	report, err := Suite(t.Context(), h, o)
+	report, err := Run(t.Context(), h, o)
 	if err == nil || !strings.Contains(err.Error(), "step put: ") || !strings.Contains(err.Error(), "step get: ") {
 		t.Fatalf("got error %v, want those of both steps", err)
 	}
 	if len(report.Failures) != 2 || report.Failures[0].Step != "put" || report.Failures[1].Step != "get" {
 		t.Errorf("failures: got %+v", report.Failures)
 	}
-	if len(report.Promises) != 0 {
-		t.Errorf("got %d promises, although no chosen step has measured one", len(report.Promises))
+	if len(report.Goals) != 0 {
+		t.Errorf("got %d goals, although no chosen step has measured one", len(report.Goals))
 	}
 	if !slices.Contains(lines, "== step %d of %d: %s (%s)") {
 		t.Errorf("progress: got %q", lines)
@@ -63,7 +65,7 @@ func TestSuiteInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(stopped)
 	absent := filepath.Join(t.TempDir(), "absent")
-	report, err := Suite(ctx, Host{Executable: absent, EtcdBinary: absent, Dir: t.TempDir()}, SmokeSuiteOptions())
+	report, err := Run(ctx, bench.Host{Executable: absent, EtcdBinary: absent, Dir: t.TempDir()}, SmokeOptions())
 	if !errors.Is(err, stopped) || len(report.Failures) != 0 {
 		t.Errorf("got error %v and failures %v", err, report.Failures)
 	}

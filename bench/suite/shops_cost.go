@@ -1,12 +1,14 @@
-package bench
+package suite
 
 import (
 	"context"
+
+	"github.com/oprc/oprc-pm/bench"
 )
 
 // shopsCostOptions measures the cost of a new unit.
 type shopsCostOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	turns int
 }
 
@@ -20,20 +22,22 @@ func smokeShopsCost() shopsCostOptions {
 	return shopsCostOptions{whole: smokeShops(false).whole, turns: 1}
 }
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o shopsCostOptions) Validate() error { return o.whole.Validate() }
 
-func (o shopsCostOptions) describe() Run { return o.whole.describe("cost of shops", o.turns) }
+// Describe implements bench.Experiment.
+func (o shopsCostOptions) Describe() bench.Run { return o.whole.Describe("cost of shops", o.turns) }
 
-func (o shopsCostOptions) measure(ctx context.Context, x *experiment) error {
+// Measure implements bench.Experiment.
+func (o shopsCostOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	var costs []float64
 	for range o.turns {
-		r, err := x.releaseToShops(ctx, o.whole, false, nil)
+		r, err := releaseToShops(ctx, x, o.whole, false, nil)
 		if err != nil {
 			return err
 		}
 		costs = append(costs, 1000*r.cpu/float64(o.whole.Clusters*o.whole.Deployments))
 	}
-	x.median(Figure{Name: shopsCost, Unit: "ms"}, costs)
+	x.AddMedian(bench.Figure{Name: shopsCost, Unit: "ms"}, costs)
 	return nil
 }

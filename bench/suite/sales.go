@@ -1,4 +1,4 @@
-package bench
+package suite
 
 import (
 	"context"
@@ -12,12 +12,13 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // salesOptions describes the backups of shops behind agents, each with a year of receipts.
 type salesOptions struct {
-	whole OrchestrateOptions
+	whole bench.OrchestrateOptions
 	// year and day are numbers of receipts. Every tenth site is behind the link thin.
 	year, day int
 	thin      linkShape
@@ -39,17 +40,19 @@ const (
 	salesMemory = "leader peak memory during the backups"
 )
 
-// Validate implements Experiment.
+// Validate implements bench.Experiment.
 func (o salesOptions) Validate() error { return o.whole.Validate() }
 
-func (o salesOptions) describe() Run { return o.whole.describe("sales", 1) }
+// Describe implements bench.Experiment.
+func (o salesOptions) Describe() bench.Run { return o.whole.Describe("sales", 1) }
 
-func (o salesOptions) measure(ctx context.Context, x *experiment) error {
-	x.host.Env = append(slices.Clone(x.host.Env), "OPRC_BACKUP_DIRECTORY="+filepath.Join(x.dir, "backups"))
-	b, err := x.startOrchestration(ctx, o.whole)
+// Measure implements bench.Experiment.
+func (o salesOptions) Measure(ctx context.Context, x *bench.Trial) error {
+	x.Host.Env = append(slices.Clone(x.Host.Env), "OPRC_BACKUP_DIRECTORY="+filepath.Join(x.Dir, "backups"))
+	b, err := startTestbed(ctx, x, o.whole)
 	links, addrs := make([]link, o.whole.Clusters), make([]string, o.whole.Clusters)
 	for i := 0; err == nil && i < len(links); i++ {
-		addrs[i], err = x.startLink(ctx, b.addr(), &links[i])
+		addrs[i], err = b.startLink(ctx, b.Addr(), &links[i])
 	}
 	if err == nil {
 		err = b.startAgentsAt(ctx, addrs)
@@ -67,18 +70,18 @@ func (o salesOptions) measure(ctx context.Context, x *experiment) error {
 		links[i].shape.Store(&o.thin)
 	}
 	// The schedule makes the first backups at once. A release does the same for the next ones.
-	peak, err := peakMemory(ctx, b.local.Processes(), func() error {
-		return inOrder(ctx,
+	peak, err := bench.PeakMemory(ctx, b.Local.Processes(), func() error {
+		return bench.InOrder(ctx,
 			func(ctx context.Context) error { return o.backUp(ctx, b, links, "the first backup", 1, o.year) },
 			func(ctx context.Context) error { return o.sell(ctx, b, o.year, o.year+o.day) },
 			func(ctx context.Context) error { return o.backUp(ctx, b, links, "a day's backup", 2, o.year+o.day) })
 	})
-	x.figure(Figure{Name: salesMemory, Value: peak, Unit: "MiB"})
+	x.AddFigure(bench.Figure{Name: salesMemory, Value: peak, Unit: "MiB"})
 	return err
 }
 
 // sell imports some receipts at each site.
-func (o salesOptions) sell(ctx context.Context, b *orchestration, from, to int) error {
+func (o salesOptions) sell(ctx context.Context, b *testbed, from, to int) error {
 	const sitesAtOnce = 2
 	selling, ctx := errgroup.WithContext(ctx)
 	selling.SetLimit(sitesAtOnce)
@@ -88,16 +91,16 @@ func (o salesOptions) sell(ctx context.Context, b *orchestration, from, to int) 
 			lines = appendReceipt(lines, n)
 		}
 		for site := range o.whole.Clusters {
-			name, _ := b.farm.cluster(site)
+			name, _ := b.Farm.Cluster(site)
 			selling.Go(func() error { return o.importAt(ctx, b, name, lines) })
 		}
 	}
 	return selling.Wait()
 }
 
-func (o salesOptions) importAt(ctx context.Context, b *orchestration, site string, lines []byte) error {
+func (o salesOptions) importAt(ctx context.Context, b *testbed, site string, lines []byte) error {
 	var result model.ImportResult
-	answer, err := send(ctx, b.addr(), o.whole.Limit, fasthttp.MethodPost, firstShopPath+"/import?cluster="+site, lines)
+	answer, err := bench.Send(ctx, b.Addr(), o.whole.Limit, fasthttp.MethodPost, firstShopPath+"/import?cluster="+site, lines)
 	if err == nil {
 		err = json.Unmarshal(answer, &result)
 	}
@@ -119,7 +122,7 @@ func appendReceipt(lines []byte, n int) []byte {
 }
 
 // backUp applies a version of the class, and measures until each site has a backup of so many objects.
-func (o salesOptions) backUp(ctx context.Context, b *orchestration, links []link, what string, version, objects int) error {
+func (o salesOptions) backUp(ctx context.Context, b *testbed, links []link, what string, version, objects int) error {
 	traffic := func() (bytes int64) {
 		for i := range links {
 			bytes += links[i].bytes.Swap(0)
@@ -134,8 +137,8 @@ func (o salesOptions) backUp(ctx context.Context, b *orchestration, links []link
 		}
 		return b.awaitBackups(ctx, "all sites have "+what, 250*time.Millisecond, func(backup model.ObjectBackup) bool { return backup.Objects == objects })
 	})
-	b.figure(Figure{Name: "time for all sites, " + what, Value: time.Since(began).Seconds(), Unit: "s"})
-	b.figure(Figure{Name: "leader CPU for a site, " + what, Value: cpu / sites, Unit: "s"})
-	b.figure(Figure{Name: "traffic of a site, " + what, Value: float64(traffic()) / sites / 1000, Unit: "KB"})
+	b.AddFigure(bench.Figure{Name: "time for all sites, " + what, Value: time.Since(began).Seconds(), Unit: "s"})
+	b.AddFigure(bench.Figure{Name: "leader CPU for a site, " + what, Value: cpu / sites, Unit: "s"})
+	b.AddFigure(bench.Figure{Name: "traffic of a site, " + what, Value: float64(traffic()) / sites / 1000, Unit: "KB"})
 	return err
 }

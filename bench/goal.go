@@ -8,10 +8,10 @@ import (
 	"text/tabwriter"
 )
 
-// Promise is one number that the project promises, together with the measured value.
-type Promise struct {
-	// Work and Must are the text of a row in the table of promises. If a row promises several
-	// numbers, it has a Promise for each, and Part distinguishes them.
+// Goal is one number that the project aims at, together with the measured value.
+type Goal struct {
+	// Work and Must are the text of a row in the table of goals. If a row has several
+	// numbers, it has a Goal for each, and Part distinguishes them.
 	Work string `json:"work"`
 	Must string `json:"must"`
 	Part string `json:"part,omitempty"`
@@ -30,18 +30,12 @@ type Promise struct {
 	Note string `json:"note,omitempty"`
 }
 
-// measured records the measurement and checks whether the promise is met.
-func (p *Promise) measured(m measurement) {
-	p.Value, p.Spread, p.Note = &m.value, m.spread, m.note
-	p.Met = (p.AtLeast == nil || m.value >= *p.AtLeast) && (p.AtMost == nil || m.value <= *p.AtMost)
-}
-
 // target is the number that was promised.
-func (p *Promise) target() *float64 {
+func (p *Goal) target() *float64 {
 	return cmp.Or(p.AtLeast, p.AtMost)
 }
 
-func (p *Promise) wantedText() string {
+func (p *Goal) wantedText() string {
 	switch {
 	case p.AtLeast != nil:
 		return atLeastText(*p.AtLeast, p.Unit)
@@ -52,7 +46,7 @@ func (p *Promise) wantedText() string {
 }
 
 func atLeastText(v float64, unit string) string {
-	if unit == unitYesNo {
+	if unit == UnitYesNo {
 		return yesNo(v)
 	}
 	return "≥ " + targetText(v, unit)
@@ -61,15 +55,15 @@ func atLeastText(v float64, unit string) string {
 // targetText formats a target, which is a round number, with its unit.
 func targetText(v float64, unit string) string { return strings.TrimSpace(roundText(v) + " " + unit) }
 
-func (p *Promise) valueText() string {
+func (p *Goal) valueText() string {
 	if p.Value == nil {
 		return "–"
 	}
-	return valueText(*p.Value, p.Unit)
+	return ValueText(*p.Value, p.Unit)
 }
 
 // verdict is met, missed, or not measured.
-func (p *Promise) verdict() string {
+func (p *Goal) verdict() string {
 	if p.Value == nil {
 		return "not measured"
 	}
@@ -77,23 +71,23 @@ func (p *Promise) verdict() string {
 }
 
 // class returns the CSS class of the verdict.
-func (p *Promise) class() string {
+func (p *Goal) class() string {
 	if p.Value == nil {
 		return "absent"
 	}
 	return verdictClass(p.Met)
 }
 
-// name is the promise in a few words.
-func (p *Promise) name() string {
+// Name is the goal in a few words.
+func (p *Goal) Name() string {
 	if p.Part == "" {
 		return p.Work
 	}
 	return p.Work + ": " + p.Part
 }
 
-func tallyPromises(promises []Promise) (met, missed, absent int) {
-	for _, p := range promises {
+func tallyGoals(goals []Goal) (met, missed, absent int) {
+	for _, p := range goals {
 		switch {
 		case p.Value == nil:
 			absent++
@@ -106,14 +100,14 @@ func tallyPromises(promises []Promise) (met, missed, absent int) {
 	return met, missed, absent
 }
 
-// writePromises writes the table of promises, with a note on what limited each missed one.
-func (r *Report) writePromises(out io.Writer) {
-	met, missed, absent := tallyPromises(r.Promises)
+// writeGoals writes the table of goals, with a note on what limited each missed one.
+func (r *Report) writeGoals(out io.Writer) {
+	met, missed, absent := tallyGoals(r.Goals)
 	fmt.Fprintf(out, "Promises: %d met, %d missed, %d not measured\n", met, missed, absent)
 	columns := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(columns, "\t\tmust reach\tmeasured\tlowest–highest\t\t")
 	last := ""
-	for _, p := range r.Promises {
+	for _, p := range r.Goals {
 		work := p.Work
 		if work == last {
 			work = ""
@@ -123,9 +117,9 @@ func (r *Report) writePromises(out io.Writer) {
 			strings.Trim(spreadText(p.Spread, p.Unit), "()"), strings.ToUpper(p.verdict()), p.Beside)
 	}
 	_ = columns.Flush() // It writes to out, whose Flush reports errors.
-	for _, p := range r.Promises {
+	for _, p := range r.Goals {
 		if !p.Met && p.Note != "" {
-			fmt.Fprintf(out, "  %s: %s\n", p.name(), p.Note)
+			fmt.Fprintf(out, "  %s: %s\n", p.Name(), p.Note)
 		}
 	}
 }
