@@ -46,7 +46,7 @@ func noCluster(int) bool { return false }
 // running twelve minutes ago.
 func (p *platform) passHour(units int, loss bool) {
 	now := time.Now().Add(-time.Hour)
-	read := trend.Reading{Ready: true, Leads: true}
+	read := trend.Reading{Ready: true, IsLeader: true}
 	for sample := range 360 {
 		now = now.Add(trend.Interval)
 		minute := sample / 6
@@ -57,12 +57,12 @@ func (p *platform) passHour(units int, loss bool) {
 		busy := 2 + math.Sin(float64(minute)/3)
 		if minute == 25 || minute == 41 || minute == 56 {
 			busy *= 3
-			p.trends.Edited()
+			p.trends.CountEdit()
 		}
 		read.CRMCalls += uint64(busy * float64(len(p.clusters)))
 		for range int(busy * 10) {
-			p.trends.Changed()
-			p.trends.Answered(time.Duration(busy * float64(time.Millisecond)))
+			p.trends.CountWrite()
+			p.trends.ObserveRequest(time.Duration(busy * float64(time.Millisecond)))
 		}
 		p.trends.Sample(now, read)
 	}
@@ -88,8 +88,8 @@ func (p *platform) rollOut(key string, homes []string, done int) {
 	var units []model.UnitStatus
 	for i, planned := range made.Units {
 		unit := model.UnitStatus{
-			ID: planned.ID, CRMID: planned.ID, DeploymentKey: key, Cluster: planned.TargetCluster, Generation: 1, Revision: 7,
-			Phase: model.UnitRunning, Stateful: true, LastTransitionTime: ago(4 * time.Minute),
+			ID: planned.ID, DeploymentKey: key, Cluster: planned.TargetCluster, Generation: 1, Revision: 7, Phase: model.UnitRunning, Stateful: true, LastTransitionTime: ago(4 * time.Minute),
+			UnitCall: model.UnitCall{CRMID: planned.ID},
 		}
 		switch {
 		case i == done:

@@ -135,7 +135,10 @@ func newBadNight(t testing.TB, sites int) *platform {
 func (p *platform) loseObjects() {
 	p.Helper()
 	p.site(emptySite).Health.Trouble = model.ClusterTrouble{State: model.ClusterWarning, Why: "1 deployment lost objects"}
-	unit := model.UnitStatus{ID: "till-" + emptySite, DeploymentKey: "till", Cluster: emptySite, Generation: 1, Revision: 3, Phase: model.UnitRunning, LastTransitionTime: ago(6 * time.Hour), Losses: 1}
+	unit := model.UnitStatus{
+		ID: "till-" + emptySite, DeploymentKey: "till", Cluster: emptySite, Generation: 1, Revision: 3, Phase: model.UnitRunning, LastTransitionTime: ago(6 * time.Hour),
+		UnitProtection: model.UnitProtection{Losses: 1},
+	}
 	p.apply(storage.RecordUnitStatus{Deployment: "till", Generation: 1, Put: []model.UnitStatus{unit}}, nil)
 }
 
@@ -255,7 +258,7 @@ func TestASickNight(t *testing.T) {
 	if got, want := strings.Join(told, ", "), "Released, Rolled back, Replaced, Rolled back, Released, Behind"; got != want {
 		t.Errorf("got the rows %q, want %q", got, want)
 	}
-	down := model.UnitStatus{ID: "till-" + failedSite, DeploymentKey: "till", Cluster: failedSite, Generation: 1, Revision: 2, Phase: model.UnitDown, Served: true}
+	down := model.UnitStatus{ID: "till-" + failedSite, DeploymentKey: "till", Cluster: failedSite, Generation: 1, Revision: 2, Phase: model.UnitDown, UnitCall: model.UnitCall{Served: true}}
 	p.apply(storage.RecordUnitStatus{Deployment: "till", Generation: 1, Put: []model.UnitStatus{down}}, nil)
 	b.goTo("#/clusters")
 	b.seeRow("Failing", failedSite, "no")

@@ -44,11 +44,11 @@ func TestSignOn(t *testing.T) {
 		outside.CloseClientConnections() // the page's stream
 		outside.Close()
 	})
-	provider.Redirect(outside.URL + "/api/v1/login/corp/callback")
+	provider.AllowRedirect(outside.URL + "/api/v1/login/corp/callback")
 	p.addClusters(3)
 	p.addPackages()
 	p.deploy(1, "checkout", model.StateRunning)
-	grant, err := storage.NewGrantRecord(model.Grant{Principal: "corp:" + testissuer.Person, Role: model.RoleViewer, Project: model.AllProjects})
+	grant, err := storage.NewGrantRecord(model.Grant{Principal: "corp:" + testissuer.DefaultSubject, Role: model.RoleViewer, Project: model.AllProjects})
 	p.apply(storage.PutAccess{Records: []storage.AccessRecord{grant}}, err)
 
 	b := newTab(t)
@@ -60,14 +60,14 @@ func TestSignOn(t *testing.T) {
 	b.see("Sign in with corp", "Token")
 	b.picture("signon", "few", "light")
 	b.click("Sign in with corp")
-	b.see("checkout", "Running", "Conditions", "Live", "corp:"+testissuer.Person, "Sign out")
+	b.see("checkout", "Running", "Conditions", "Live", "corp:"+testissuer.DefaultSubject, "Sign out")
 	if cookies := eval[string](b, "document.cookie"); strings.Contains(cookies, "oprc") {
 		t.Errorf("scripts can read %q", cookies)
 	}
 	b.click("Sign out")
 	b.see("Sign in with corp")
 
-	provider.Replay(testissuer.Answers{Subject: "bob", IDToken: `{"hasgroups":true}`})
+	provider.SetBehavior(testissuer.Behavior{Subject: "bob", IDToken: `{"hasgroups":true}`})
 	b.click("Sign in with corp")
 	b.see("corp did not name your groups", "more groups than its tokens hold")
 }

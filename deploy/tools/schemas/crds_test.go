@@ -61,7 +61,7 @@ func parse(t *testing.T, text string) map[string]any {
 
 // programReads is what the program says of a spec.
 func programReads(kind string, spec any) error {
-	_, err := gitops.Read(kind, spec.(map[string]any))
+	_, err := gitops.ParseSpec(kind, spec.(map[string]any))
 	return err
 }
 
