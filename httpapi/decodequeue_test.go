@@ -148,7 +148,7 @@ func TestTooLargeNamesTheLimitOfTheRoute(t *testing.T) {
 	behind := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(behind.Close)
 	a := start(t, options{config: func(c *httpapi.Config) {
-		c.MaxBodyBytes, c.MaxRestoreBytes = 2000, 3000
+		c.MaxBodyBytes, c.MaxRestoreBytes, c.PublicURL = 2000, 3000, "http://pm/prefix"
 		c.Gateway.URL, c.Gateway.MaxPayloadBytes = behind.URL, 4000
 	}})
 	for _, route := range []struct {
@@ -157,6 +157,8 @@ func TestTooLargeNamesTheLimitOfTheRoute(t *testing.T) {
 	}{
 		{"POST /api/v1/cluster/snapshot", 3000},
 		{"POST /api/gateway/x", 4000},
+		{"POST /prefix/api/v1/cluster/snapshot", 3000},
+		{"POST /prefix/api/gateway/x", 4000},
 		{"POST " + pkgs, 2000},
 	} {
 		for _, framing := range []string{"Transfer-Encoding: chunked\r\n\r\n%x\r\n", "Content-Length: %d\r\n\r\n"} {

@@ -83,10 +83,11 @@ const maxKubernetesBytes = 3 << 20
 // limitsOf sets separate body limits for backups, and for requests to the gateway and to Kubernetes.
 func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
+	path = s.node.PathWithoutPrefix(path)
 	if bytes.HasPrefix(path, []byte(classes.GatewayPath)) && s.classes.HasGateway() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Config.Gateway.MaxPayloadBytes}
 	}
-	if _, found := web.CutKubernetesPath(s.node.PathWithoutPrefix(path)); found {
+	if _, found := web.CutKubernetesPath(path); found {
 		return fasthttp.RequestConfig{MaxRequestBodySize: maxKubernetesBytes}
 	}
 	if string(path) != nodes.SnapshotPath || !header.IsPost() {
