@@ -10,8 +10,8 @@
 // has an idempotency key, so it is applied only once. [Client.Watch] resumes where it left off when
 // a connection breaks. API errors are an [*Error] with a code.
 //
-// The document types are in package model. Exported names are stable: later releases only add new
-// ones.
+// The document types are in package model. The exported names of this package, and the types that it
+// takes and returns, are stable: later releases only add to them.
 //
 // A Client is safe for concurrent use. It starts no goroutine that outlives a call. This package
 // must not import server packages, because programs would have to compile them all.
