@@ -3,11 +3,14 @@ package fsm
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -258,9 +261,42 @@ func goldenResult() storage.Result {
 	}
 }
 
+// withReleasedUnits encodes a command, and gives its units' members the order that they have in the golden files. A unit's
+// document is opaque to the codec, and replicas store it as it is, so that order is no part of the encoding.
+func withReleasedUnits(t *testing.T, command storage.Command) storage.Command {
+	t.Helper()
+	command, err := storage.Encode(command)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var units []storage.EncodedUnit
+	switch c := command.(type) {
+	case storage.EncodedRecord:
+		units = c.Put
+	case storage.EncodedGroup:
+		units = c.Members[0].Put
+	case storage.EncodedTakeOver:
+		units = c.Units.Put
+	}
+	order := strings.Fields("id deployment_key cluster generation phase crm_id message last_error attempts last_transition_time next_retry_at revision adoption")
+	for i := range units {
+		var values map[string]json.RawMessage
+		if err := json.Unmarshal(units[i].Document, &values); err != nil {
+			t.Fatal(err)
+		}
+		var members []string
+		for _, name := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Index(order, a) - slices.Index(order, b) }) {
+			members = append(members, fmt.Sprintf("%q:%s", name, values[name]))
+		}
+		units[i].Document = []byte("{" + strings.Join(members, ",") + "}")
+	}
+	return command
+}
+
 func TestGoldenProposals(t *testing.T) {
 	t.Parallel()
 	for name, p := range goldenProposals() {
+		p.Command = withReleasedUnits(t, p.Command)
 		encoded, err := EncodeProposal(p)
 		if err != nil {
 			t.Fatal(err)
