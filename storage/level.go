@@ -23,12 +23,16 @@ const (
 	previousMinor = 14
 )
 
-// IsOutdatedVersion reports whether a program's version, such as the one that an agent reports, is older than the
-// previous release. A version that is no release number, as in a development build, is not outdated.
-func IsOutdatedVersion(version string) bool {
+// IsOutdatedAgent reports whether an agent with this version may only be upgraded, because it is older than the previous
+// release. A version that is no release number, as in a development build, is not outdated.
+//
+// No agent is outdated until allUpgraded, which may be nil, returns no error. A leader of the previous release would take
+// our refusals for an outage of the site, and move its deployments away.
+func IsOutdatedAgent(version string, allUpgraded func() error) bool {
 	var minor int
 	_, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "0.%d.", &minor)
-	return err == nil && minor > 0 && minor < previousMinor
+	isOld := err == nil && minor > 0 && minor < previousMinor
+	return isOld && (allUpgraded == nil || allUpgraded() == nil)
 }
 
 // RequireLevel returns an error that names the nodes that are below a level, or nil if there are none.

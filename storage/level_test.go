@@ -8,15 +8,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func TestIsOutdatedVersion(t *testing.T) {
+func TestIsOutdatedAgent(t *testing.T) {
 	t.Parallel()
 	for version, want := range map[string]bool{
 		"0.9.0": true, "0.13.2": true, "v0.13.0": true, "0.13.0-dev+9523b213": true,
 		"0.14.0-dev+f31d35e4": false, "0.14.1": false, "1.0.0": false, "1.2.0": false, "dev": false, "v0.0.0-20270105-abc": false, "": false,
 	} {
-		if got := storage.IsOutdatedVersion(version); got != want {
+		if got := storage.IsOutdatedAgent(version, nil); got != want {
 			t.Errorf("%q: got %t, want %t", version, got, want)
 		}
+	}
+	if storage.IsOutdatedAgent("0.13.0", func() error { return errors.New("n3 runs 0.14") }) {
+		t.Error("an agent is outdated while a node of the previous release may lead")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/sim"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 const upgradeAll = "clusters upgrade --all-clusters"
@@ -77,13 +78,20 @@ func testAnOutdatedAgentCanOnlyBeUpgraded(t *testing.T) {
 	if r := oprc(t, s.server, "", "objects", "list", "till", "--cluster", "s000"); r.code == cli.ExitOK {
 		t.Errorf("the objects were listed through an outdated agent: %s", r.out)
 	}
+	generations := func() string { return fmt.Sprint(regexp.MustCompile(`"generation":\d+`).FindAllString(a.deployments(), -1)) }
+	before := generations()
+	s.run(cli.ExitOK, "delete deployment till --yes")
+	wait.For(t.Context(), 5*time.Minute)
+	if after := generations(); after != before {
+		t.Errorf("the site's Deployments were changed through an outdated agent: %s became %s", before, after)
+	}
 	end, _ := s.beginUpgrade()
 	a.awaitAgent("pm:2")
 	restartAs("0.14.0-dev+f31d35e4")
 	contains(t, end().want(t, cli.ExitOK).out, "cluster/s000 upgraded to pm:2")
 	a.wantAgent("pm:2")
 	s.awaitConnected(1)
-	s.run(cli.ExitOK, "objects list till --cluster s000")
+	s.await("get deployments", "no deployments found")
 }
 
 // Fault: ten of 200 sites are offline during an upgrade.

@@ -146,7 +146,8 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
 		Configured: c.configured, OnCallsAllowed: c.admitted, OnSettingDetected: c.detected.add, FenceIdentity: c.ownTerm, Agent: deps.AgentStatus,
-		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.HasBacklog() },
+		AllUpgraded: deps.AllUpgraded,
+		Logger:      deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.HasBacklog() },
 		VolumesChanged: func(cluster string) { c.dispatcher.VolumesChanged(cluster) },
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)

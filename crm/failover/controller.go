@@ -269,7 +269,7 @@ func summarize(view inventory.ClusterView) Cluster {
 	cluster := Cluster{
 		Status:      view.Health.Status,
 		Suspect:     view.Health.Status == model.ClusterDegraded && view.Health.Reason == model.ReasonProbeFailed,
-		HasAnswered: !view.Health.LastSeen.IsZero(),
+		HasAnswered: !view.Health.LastSeen.IsZero() && view.Health.Reason != model.ReasonAgentOutdated, // that site is not lost
 		Cordoned:    view.Spec.Cordoned,
 		Draining:    view.Spec.Draining,
 		Site:        model.IsSiteURL(view.Spec.BaseURL),

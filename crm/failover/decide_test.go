@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -579,5 +580,16 @@ func BenchmarkDecide(b *testing.B) {
 	state := State{Clusters: clusters, Deployments: lost(1000), PlacedCount: plenty}
 	for b.Loop() {
 		cfg.Decide(state, noon)
+	}
+}
+
+// A site whose agent only needs an upgrade is connected, so it must not count toward the brake.
+func TestAnOutdatedSiteIsNotLost(t *testing.T) {
+	t.Parallel()
+	for reason, want := range map[string]bool{model.ReasonAgentOutdated: false, model.ReasonAgentRevoked: true} {
+		view := inventory.ClusterView{Health: model.ClusterHealth{Status: model.ClusterUnknown, Reason: reason, LastSeen: time.Unix(1, 0)}}
+		if got := summarize(view).lost(); got != want {
+			t.Errorf("%s: lost is %t, want %t", reason, got, want)
+		}
 	}
 }

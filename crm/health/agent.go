@@ -18,7 +18,7 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	status, excused := m.deps.Agent(ctx, cluster, o.outcome == answered)
 	o.agent, o.excused = &status, excused
 	switch {
-	case status.Connected && storage.IsOutdatedVersion(status.Version):
+	case status.Connected && storage.IsOutdatedAgent(status.Version, m.deps.AllUpgraded):
 		o.outcome, o.reason, o.message = unusable, model.ReasonAgentOutdated, string(tunnel.ErrOutdated)
 	case status.Connected:
 	case status.Trouble != "" && !status.Revoked:

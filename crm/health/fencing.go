@@ -191,4 +191,7 @@ func (e *entry) fencePending() bool {
 }
 
 // callable reports whether calls may be made.
-func (e *entry) callable() bool { return e.state.allowed() && !e.held && !e.fencePending() }
+func (e *entry) callable() bool {
+	// An outdated agent still passes requests to Kubernetes, for its upgrade. So a deletion would stop half way.
+	return e.state.allowed() && !e.held && !e.fencePending() && e.state.raw.reason != model.ReasonAgentOutdated
+}

@@ -46,6 +46,8 @@ type Deps struct {
 	// the site, for example because a transfer saturates its link. If Agent is nil, sites are probed like other
 	// clusters.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
+	// AllUpgraded returns an error while some node runs the previous release. It may be nil.
+	AllUpgraded func() error
 	// FenceIdentity returns how CRMs identify this control plane: its name, and its term before the cluster's recorded
 	// offset (the term base) is added. If it is nil, the monitor does not track terms.
 	FenceIdentity func(term uint64) (self string, own uint64)

@@ -74,7 +74,7 @@ func (m *Monitor) ProbeSoon(cluster string) {
 func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHealth, error) {
 	view, known := m.deps.Inventory.Cluster(cluster)
 	if !known {
-		return model.ClusterHealth{}, model.Errorf(model.CodeNotFound, "cluster %q does not exist", cluster)
+		return model.ClusterHealth{}, model.Errorf(model.CodeNotFound, "cluster %q does not exist", cluster).Because(model.ReasonNoSuchCluster)
 	}
 	o := m.probe(ctx, view.Spec)
 	if ctx.Err() != nil {

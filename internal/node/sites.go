@@ -28,7 +28,7 @@ func (s *Service) newHub() (*hub.Hub, error) {
 		return nil, config.Unusablef("agents.ca_file: %s can't be read, or holds no certificate", s.cfg.Agents.CAFile)
 	}
 	return hub.NewHub(hub.Deps{
-		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites,
+		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites, AllUpgraded: s.backend.allUpgraded,
 		Authorities: func() string { return certificatesIn(file) }, RuntimeName: kube.RuntimeName, Logger: s.logger.With("component", "sites"),
 	}), nil
 }

@@ -35,8 +35,8 @@ type Admission struct {
 	cluster, tunnel, namespace string
 	// authorities is the digest of the CA certificates that the agent has confirmed, as in the site's record.
 	authorities string
-	// isOutdated means that the agent is older than the previous release, so its tunnel serves only its upgrade.
-	isOutdated bool
+	// version is the release of the agent.
+	version string
 }
 
 // siteLimiters holds the rate limiters that keep one site from filling the store's log: for connections, for events
@@ -100,7 +100,7 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
 		h.recordEvent(ctx, h.limitersOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
 	}
-	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities, storage.IsOutdatedVersion(a.Version)}, nil
+	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities, a.Version}, nil
 }
 
 // HandleReport serves an agent that connects with tunnel.ReportProtocol. It checks the token, and records why the agent

@@ -46,6 +46,8 @@ type Deps struct {
 	// RuntimeName is kube.RuntimeName. It is passed in, because importing package kube would link client-go into every
 	// program that uses the API.
 	RuntimeName func(unit string) string
+	// AllUpgraded returns an error while some node runs the previous release. It is nil if there are no other nodes.
+	AllUpgraded func() error
 	Logger      *slog.Logger
 }
 
@@ -72,8 +74,8 @@ type Hub struct {
 // openTunnel is an agent's tunnel that ends at this node.
 type openTunnel struct {
 	id, namespace string
-	// isOutdated is as in Admission.
-	isOutdated bool
+	// isOutdated reports whether the agent is so old that the tunnel serves only its upgrade.
+	isOutdated func() bool
 	client     *http.ClientConn
 	meter      *meter
 	drop       context.CancelFunc
@@ -184,7 +186,8 @@ func (h *Hub) ServeTunnel(admitted Admission, conn net.Conn, key string) {
 	if err != nil {
 		return
 	}
-	t := &openTunnel{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, isOutdated: admitted.isOutdated, client: client, drop: drop, resendTrust: make(chan struct{}, 1)}
+	t := &openTunnel{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, client: client, drop: drop, resendTrust: make(chan struct{}, 1)}
+	t.isOutdated = func() bool { return storage.IsOutdatedAgent(admitted.version, h.deps.AllUpgraded) }
 	h.add(admitted.cluster, t)
 	defer h.remove(admitted.cluster, t)
 	trust, consent := time.NewTimer(h.sendTrust(ctx, &admitted, client)), time.NewTimer(0)

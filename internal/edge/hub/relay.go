@@ -43,7 +43,7 @@ func (t *openTunnel) roundTrip(r *http.Request) (*http.Response, error) {
 	switch checked := r.Header.Get(tunnel.KubectlHeader); {
 	case t == nil, checked != "" && checked != t.id:
 		return nil, tunnel.ErrNoAgent
-	case t.isOutdated && (checked != "" || !servesUpgrade(r.URL.Path)):
+	case (checked != "" || !servesUpgrade(r.URL.Path)) && t.isOutdated():
 		return nil, tunnel.ErrOutdated
 	case checked == "" && t.isOutside(r.URL.Path):
 		return nil, tunnel.NotSentError("the cluster's kubernetes.namespace is not that of its agent")

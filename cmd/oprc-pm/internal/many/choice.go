@@ -94,7 +94,7 @@ func (c *Choice) Clusters(ctx context.Context, server *client.Client) ([]model.C
 	clusters = slices.DeleteFunc(clusters, func(cluster model.ClusterInfo) bool { return !isChosen(cluster) })
 	for _, name := range c.names() {
 		if name != "" && !slices.ContainsFunc(clusters, func(cluster model.ClusterInfo) bool { return cluster.Name == name }) {
-			return nil, model.Errorf(model.CodeNotFound, "cluster %q does not exist", name)
+			return nil, model.Errorf(model.CodeNotFound, "cluster %q does not exist", name).Because(model.ReasonNoSuchCluster)
 		}
 	}
 	if len(clusters) == 0 {
