@@ -12,7 +12,7 @@ type Loss struct {
 	KnownFrom time.Time `json:"known_from"`
 	// Closed means that the site has the objects again, or that a person has dismissed them.
 	Closed bool `json:"closed,omitempty"`
-	// Conflicts counts the entries that the last mend could not bring back.
+	// Conflicts counts the entries that the last recovery could not bring back.
 	Conflicts int `json:"conflicts,omitempty"`
 	// Examples has the first of those. Only a list of backups has them, and only for a caller who may read objects.
 	Examples []Conflict `json:"examples,omitempty"`
@@ -58,7 +58,7 @@ const (
 // maxNamedLosses is for how many sites a command has the names.
 const maxNamedLosses = 5
 
-// MendCommand returns the command that mends the open losses of some sites. Keys and the names of clusters need no quotes.
+// MendCommand returns the command that recovers the open losses of some sites. Keys and the names of clusters need no quotes.
 func MendCommand(key string, clusters ...string) string {
 	where := "--cluster " + strings.Join(clusters, ",")
 	if len(clusters) > maxNamedLosses {

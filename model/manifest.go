@@ -187,7 +187,7 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 			manifests = append(manifests, m)
 		}
 	}
-	// Decoding and each rule walk a document apart, but the reader mends it from the top.
+	// Decoding and each rule walk a document apart, but the reader fixes it from the top.
 	slices.SortStableFunc(all.list, func(a, b Problem) int { return cmp.Compare(cmp.Or(a.Line, math.MaxInt), cmp.Or(b.Line, math.MaxInt)) })
 	if all.omitted > 0 {
 		// The rest of the input was not read, so their number is not known.

@@ -16,7 +16,7 @@ type Mistake struct {
 	// Subject names what has the mistake, such as "DB_PASSWORD". An override that a script keeps
 	// therefore does not excuse the next mistake of the same kind.
 	Subject string
-	// Message says what is wrong, and how to mend it.
+	// Message says what is wrong, and how to fix it.
 	Message string
 }
 

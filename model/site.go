@@ -69,7 +69,7 @@ type JoinRequest struct {
 	Window string `json:"window,omitempty"`
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
-	// Restore needs Replace. It mends the losses of each class on a volume, before the site gets its publications.
+	// Restore needs Replace. It recovers the losses of each class on a volume, before the site gets its publications.
 	// Replace does that by itself, unless StartEmpty is set, which is sent as "restore": false. After a revocation it
 	// needs one of the two, because a thief may have sent false objects.
 	Restore    bool `json:"restore,omitzero"`

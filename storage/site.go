@@ -32,7 +32,7 @@ type Site struct {
 	Replace bool `json:"replace,omitempty"`
 	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970.
 	Replaced int64 `json:"replaced,omitempty"`
-	// NextRestore has the keys of the deployments to mend after that admission. Restore has them from then on, until each
+	// NextRestore has the keys of the deployments to recover after that admission. Restore has them from then on, until each
 	// has its ObjectRestore.
 	NextRestore []string `json:"next_restore,omitempty"`
 	Restore     []string `json:"restore,omitempty"`

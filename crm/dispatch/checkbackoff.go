@@ -102,7 +102,7 @@ func (x *checks) spotCheck(ctx context.Context, d *model.Deployment, decided *de
 	for ref, state := range x.units[d.Key] {
 		if unit, exists := storage.FindUnit(decided.Units, ref); exists && !unit.InWave && !unit.FailsCheck {
 			states[ref] = state
-			if unit.Trouble != "" { // the next start may mend it, so only another failure brings the mark back
+			if unit.Trouble != "" { // the next start may fix it, so only another failure brings the mark back
 				state.Failures = min(state.Failures, model.CheckFailures-1)
 			}
 		}

@@ -50,16 +50,16 @@ func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Clu
 
 // lostTarget infers from PlacedOn whether an unknown target used to be a cluster or an environment.
 func (w *work) lostTarget(name string) (cluster, environment bool) {
-	wish, standing := "", 0
+	criteria, standing := "", 0
 	for at := range w.d.PlacedOn {
 		record := &w.d.PlacedOn[at]
 		if record.Cluster == name {
 			return true, false
 		}
-		if wish == "" {
-			wish = w.groupCriteria(name)
+		if criteria == "" {
+			criteria = w.groupCriteria(name)
 		}
-		if record.Wish == wish {
+		if record.Wish == criteria {
 			environment = true
 		}
 		if record.For == name {
@@ -72,8 +72,8 @@ func (w *work) lostTarget(name string) (cluster, environment bool) {
 }
 
 // keepOpen selects PlacedOn[at] again although its cluster is not registered. The place stays without a unit.
-func (w *work) keepOpen(at int, standsFor, wish string) {
-	p := selection{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, criteria: wish}
+func (w *work) keepOpen(at int, standsFor, criteria string) {
+	p := selection{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, criteria: criteria}
 	if name := w.clusters[p.cluster].Name; name != standsFor {
 		p.standsFor = standsFor
 	}

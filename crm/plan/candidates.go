@@ -287,14 +287,14 @@ func rejectHealth(c *Cluster) rejection {
 // rejectPlaced returns why the deployment should leave a cluster in which it is already placed. Health, capacity,
 // weight and cordoning are ignored. Affinity counts only if the selection criteria (the digest wish) have changed since
 // the cluster was chosen, or if the cluster never satisfied it: a deployment does not follow other deployments around.
-func (w *work) rejectPlaced(i int, place *model.PlacedCluster, wish string) rejection {
+func (w *work) rejectPlaced(i int, place *model.PlacedCluster, criteria string) rejection {
 	s := &w.states[i]
 	switch {
 	case s.absent:
 		return rejectedAbsent
 	case s.label != fits:
 		return s.label
-	case s.others != fits && (place.Unfit || place.Wish != wish):
+	case s.others != fits && (place.Unfit || place.Wish != criteria):
 		return s.others
 	case s.avoided:
 		return rejectedAvoided

@@ -167,13 +167,13 @@ func digestOf(parts []model.Revision) string {
 
 // shareGroupState copies into each member's situation the facts that depend on the whole group.
 func (all subjects) shareGroupState(found Group) {
-	lead, discord, keys := found.lead().Policy, all.conflictHold(), make([]string, len(found))
+	lead, conflict, keys := found.lead().Policy, all.conflictHold(), make([]string, len(found))
 	for i := range found {
 		keys[i] = found[i].Key
 	}
 	for i := range found {
 		p := &found[i].Policy
-		p.Members, p.ConflictHold = keys, discord
+		p.Members, p.ConflictHold = keys, conflict
 		if found[i].Withdrawn {
 			p.Passed, p.Rollback = lead.Passed, lead.Rollback
 		}

@@ -78,7 +78,7 @@ func (in *Input) formerTrouble(u *model.UnitStatus) string {
 
 // markExcuses copies the rollout's findings about each site into the sorted unit records: whether the site was already
 // sick (Excuse), and whether it returns to its previous revision (Setback). It returns the pre-checks that are due.
-func (r rolloutResult) markExcuses(units []model.UnitStatus) (exams []CheckCall) {
+func (r rolloutResult) markExcuses(units []model.UnitStatus) (preChecks []CheckCall) {
 	for i, step := range r.Steps {
 		c := &r.Clusters[i]
 		there := plan.UnitsIn(units, c.Name)
@@ -93,11 +93,11 @@ func (r rolloutResult) markExcuses(units []model.UnitStatus) (exams []CheckCall)
 				u.FailsCheck = hasFailed && c.ServingCheck != nil && !c.PreCheck.Okay
 			}
 			if step.CallsPreCheck && c.CanRunPreCheck() {
-				exams = append(exams, CheckCall{*u, *c.ServingCheck})
+				preChecks = append(preChecks, CheckCall{*u, *c.ServingCheck})
 			}
 		}
 	}
-	return exams
+	return preChecks
 }
 
 // inheritVolumes copies the facts about a volume claim from old unit records to the new records that take over the

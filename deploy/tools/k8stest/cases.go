@@ -69,7 +69,7 @@ func (t *test) kill(ctx context.Context, pods ...string) error {
 }
 
 // machine breaks the leader's machine for a minute.
-func machine(breaks, mends string) func(context.Context, *test) error {
+func machine(breaks, repairs string) func(context.Context, *test) error {
 	return func(ctx context.Context, t *test) error {
 		leader, err := t.leader(ctx)
 		if err != nil {
@@ -84,6 +84,6 @@ func machine(breaks, mends string) func(context.Context, *test) error {
 		case <-ctx.Done():
 		case <-time.After(time.Minute):
 		}
-		return errors.Join(err, t.fault(ctx, mends, host))
+		return errors.Join(err, t.fault(ctx, repairs, host))
 	}
 }

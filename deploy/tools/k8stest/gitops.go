@@ -45,7 +45,7 @@ func gitops(ctx context.Context, t *test) error {
 			return nil
 		}},
 		{"the example runs", func() error {
-			return errors.Join(t.kubectl(ctx, "apply", "-f", filepath.Join(t.top, "deploy/crds/example.yaml")), t.wish(ctx, "record", "debug"), t.runs(ctx, "record"))
+			return errors.Join(t.kubectl(ctx, "apply", "-f", filepath.Join(t.top, "deploy/crds/example.yaml")), t.applyLogLevel(ctx, "record", "debug"), t.runs(ctx, "record"))
 		}},
 		{"an edit is put back", func() error {
 			_, err := t.inside(ctx, "{key: Record, package_name: example, class_key: Record, target_envs: [sim], odgm: {log: trace}}", "apply", "-f", "-")
@@ -54,19 +54,19 @@ func gitops(ctx context.Context, t *test) error {
 			}, "log: trace"))
 		}},
 		{"undo stays", func() error {
-			err := errors.Join(t.wish(ctx, "record", "warn"), t.runs(ctx, "record"))
+			err := errors.Join(t.applyLogLevel(ctx, "record", "warn"), t.runs(ctx, "record"))
 			if err == nil {
 				_, err = t.inside(ctx, "", "rollout", "undo", "Record", "--wait=1m")
 			}
 			return errors.Join(err, t.kubectl(ctx, "wait", `--for=jsonpath={.status.conditions[?(@.type=="Synced")].reason}=RolledBack`, "oclassdeployment/record", "--timeout=30s"),
-				t.logs(ctx, "debug"), t.wish(ctx, "record", "info"), t.runs(ctx, "record"), t.logs(ctx, "info"))
+				t.logs(ctx, "debug"), t.applyLogLevel(ctx, "record", "info"), t.runs(ctx, "record"), t.logs(ctx, "info"))
 		}},
 		{"two owners", func() error {
-			return errors.Join(t.wish(ctx, "second", "error"), t.kubectl(ctx, "wait", "--for=condition=Stalled", "oclassdeployment/second", "--timeout=30s"), t.logs(ctx, "info"),
+			return errors.Join(t.applyLogLevel(ctx, "second", "error"), t.kubectl(ctx, "wait", "--for=condition=Stalled", "oclassdeployment/second", "--timeout=30s"), t.logs(ctx, "info"),
 				t.kubectl(ctx, "delete", "oclassdeployment", "record", "--timeout=1m"), t.runs(ctx, "second"), t.logs(ctx, "error"))
 		}},
 		{"the control plane is away", func() error {
-			err := errors.Join(scale("0")(ctx, t), t.kubectl(ctx, "wait", "--for=delete", "pod", "-l", "app.kubernetes.io/component=node", "--timeout=2m"), t.wish(ctx, "second", "warn"),
+			err := errors.Join(scale("0")(ctx, t), t.kubectl(ctx, "wait", "--for=delete", "pod", "-l", "app.kubernetes.io/component=node", "--timeout=2m"), t.applyLogLevel(ctx, "second", "warn"),
 				t.kubectl(ctx, "wait", "--for=condition=Synced=Unknown", "oclassdeployment/second", "--timeout=1m"))
 			return errors.Join(err, scale("3")(ctx, t), t.healthy(ctx, 3), t.runs(ctx, "second"), t.logs(ctx, "warn"))
 		}},
@@ -78,7 +78,7 @@ func gitops(ctx context.Context, t *test) error {
 			return err
 		}},
 		{"definitions deleted", func() error {
-			err := errors.Join(t.wish(ctx, "record", "info"), t.runs(ctx, "record"), t.kubectl(ctx, append([]string{"delete", "crd", "--timeout=1m"}, definedKinds...)...))
+			err := errors.Join(t.applyLogLevel(ctx, "record", "info"), t.runs(ctx, "record"), t.kubectl(ctx, append([]string{"delete", "crd", "--timeout=1m"}, definedKinds...)...))
 			return errors.Join(err, t.logs(ctx, "info"))
 		}},
 	} {
@@ -92,8 +92,8 @@ func gitops(ctx context.Context, t *test) error {
 	return nil
 }
 
-// wish applies a resource that sets a log level.
-func (t *test) wish(ctx context.Context, name, level string) error {
+// applyLogLevel applies a resource that sets a log level.
+func (t *test) applyLogLevel(ctx context.Context, name, level string) error {
 	_, err := run(ctx, fmt.Sprintf(deployed, name, level), "kubectl", "apply", "-f", "-")
 	return err
 }

@@ -33,20 +33,20 @@ type refusal struct {
 }
 
 // Permit authenticates the caller, and refuses the request if the caller may not make it.
-func (room *Handlers) Permit(rq web.Request, r *web.ServedRoute) error {
+func (h *Handlers) Permit(rq web.Request, r *web.ServedRoute) error {
 	if owner := ownerOf(rq.Ctx.Conn()); owner != nil {
 		rq.Ctx.SetUserValue(web.CallerKey{}, owner)
 		web.AdmitAsLocal(rq)
 		return nil
 	}
 	if rq.Node.Config.Auth != config.AuthAuto {
-		return room.permit(rq, r)
+		return h.permit(rq, r)
 	}
 	why := whyNotLocal(rq)
 	if why == "" {
 		web.AdmitAsLocal(rq)
 	}
-	err := room.permit(rq, r)
+	err := h.permit(rq, r)
 	if err != nil && model.CodeOf(err) == model.CodeUnauthenticated {
 		return explainAuto(err, why)
 	}
@@ -54,7 +54,7 @@ func (room *Handlers) Permit(rq web.Request, r *web.ServedRoute) error {
 }
 
 // permit does the work of Permit, once it is decided which auth mode applies to the request.
-func (room *Handlers) permit(rq web.Request, r *web.ServedRoute) error {
+func (h *Handlers) permit(rq web.Request, r *web.ServedRoute) error {
 	mode := web.AuthMode(rq)
 	guarded := r.Resource == access.Access || r.Resource == access.Diagnostics
 	switch {
@@ -68,13 +68,13 @@ func (room *Handlers) permit(rq web.Request, r *web.ServedRoute) error {
 		return model.Errorf(model.CodeForbidden, "while auth.mode is %s, %s only through the socket of a node: "+
 			"on its machine, add --data-dir DIR (or --server unix://DIR/admin.sock), where DIR is the node's cluster.data_dir", describeOff(rq), what)
 	}
-	refused, err := room.authorize(rq, r)
+	refused, err := h.authorize(rq, r)
 	if refused == nil || err != nil {
 		return err
 	}
 	rq.Node.Counters.Refusals[refused.why].Inc()
 	if mode == config.AuthObserve && !guarded {
-		room.observed.logOnce(rq.Node.Logger, rq, r, refused)
+		h.observed.logOnce(rq.Node.Logger, rq, r, refused)
 		return nil
 	}
 	if web.HTTPStatus(model.CodeOf(refused.err)) == fasthttp.StatusUnauthorized {
@@ -96,8 +96,8 @@ func describeOff(rq web.Request) string {
 
 // authorize authenticates the caller and checks the caller's rights. It returns the reason to refuse the request, or
 // nil. An error means that it cannot decide right now.
-func (room *Handlers) authorize(rq web.Request, r *web.ServedRoute) (*refusal, error) {
-	caller, err := room.authenticate(rq, r)
+func (h *Handlers) authorize(rq web.Request, r *web.ServedRoute) (*refusal, error) {
+	caller, err := h.authenticate(rq, r)
 	switch {
 	case identity.IsCredentialRejected(err):
 		return &refusal{web.RefusalBadCredentials, web.Unauthenticated(err)}, nil
@@ -126,19 +126,19 @@ func refusalOf(why string, err error) *refusal {
 
 // authenticate returns the caller that the request's token, cookie or client certificate identifies, or nil if the
 // request has no credentials.
-func (room *Handlers) authenticate(rq web.Request, r *web.ServedRoute) (*identity.Caller, error) {
+func (h *Handlers) authenticate(rq web.Request, r *web.ServedRoute) (*identity.Caller, error) {
 	if token, decides := rq.PresentedToken(); decides {
 		if r.Resource == access.Kubernetes {
 			site, _ := rq.PathParam("name") // the route refuses a bad name
 			token = identity.StripSitePrefix(site, token)
 		}
-		return room.authenticateToken(rq, r, token)
+		return h.authenticateToken(rq, r, token)
 	}
 	if token := rq.PresentedCookie(); token != nil {
 		// Caches treat a response as private if the request had an Authorization header, but not if
 		// it had a cookie.
 		rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "private")
-		return room.authenticateToken(rq, r, token)
+		return h.authenticateToken(rq, r, token)
 	}
 	if session := rq.Ctx.TLSConnectionState(); session != nil && len(session.PeerCertificates) > 0 {
 		ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
@@ -152,7 +152,7 @@ func (room *Handlers) authenticate(rq web.Request, r *web.ServedRoute) (*identit
 }
 
 // authenticateToken returns the caller that a token belongs to.
-func (room *Handlers) authenticateToken(rq web.Request, r *web.ServedRoute, token []byte) (*identity.Caller, error) {
+func (h *Handlers) authenticateToken(rq web.Request, r *web.ServedRoute, token []byte) (*identity.Caller, error) {
 	known := rq.Node.Authenticator.CachedCaller(identity.HashOf(token))
 	if known != nil && r.Has(web.SingleRead) && web.AuthMode(rq) == config.AuthEnforce {
 		return known, nil // checked again in the view that the response is read from
@@ -162,7 +162,7 @@ func (room *Handlers) authenticateToken(rq web.Request, r *web.ServedRoute, toke
 	if known != nil {
 		return rq.Node.Authenticator.Recheck(ctx, known)
 	}
-	wrong, err := room.badCredentialsLimiter(rq)
+	wrong, err := h.badCredentialsLimiter(rq)
 	if err != nil {
 		return nil, err
 	}

@@ -60,7 +60,7 @@ func ListLoginProviders(rq web.Request) error {
 }
 
 // Login exchanges an issuer's token for a login token.
-func (room *Handlers) Login(rq web.Request) error {
+func (h *Handlers) Login(rq web.Request) error {
 	var shown issuers.Tokens
 	if err := rq.DecodeOptionalBody(&shown); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (room *Handlers) Login(rq web.Request) error {
 	if shown.ID == "" {
 		return web.InvalidField("id_token", "id_token must be the ID token from the issuer's sign-in")
 	}
-	answer, err := room.signIn(rq, shown)
+	answer, err := h.signIn(rq, shown)
 	if err != nil {
 		return err
 	}
@@ -77,13 +77,13 @@ func (room *Handlers) Login(rq web.Request) error {
 
 // signIn creates a login token for the user that an issuer identifies. From then on, that user is
 // the request's caller.
-func (room *Handlers) signIn(rq web.Request, shown issuers.Tokens) (answer model.TokenInfo, err error) {
+func (h *Handlers) signIn(rq web.Request, shown issuers.Tokens) (answer model.TokenInfo, err error) {
 	if err := refusesSignIn(rq); err != nil {
 		return answer, err
 	}
 	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
-	wrong, err := room.badCredentialsLimiter(rq)
+	wrong, err := h.badCredentialsLimiter(rq)
 	if err != nil {
 		return answer, err
 	}
@@ -175,8 +175,8 @@ func dropLogins(rq web.Request, person, newest string) {
 
 // Logout deletes the request's token if it is a login token. It also succeeds if nobody is
 // signed in.
-func (room *Handlers) Logout(rq web.Request) error {
-	caller, err := room.authenticate(rq, rq.Route)
+func (h *Handlers) Logout(rq web.Request) error {
+	caller, err := h.authenticate(rq, rq.Route)
 	if err != nil && !identity.IsCredentialRejected(err) {
 		return err
 	}

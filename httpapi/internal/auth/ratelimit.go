@@ -70,7 +70,7 @@ func (s *shares) Find(who string) *web.CallerUsage {
 
 // Throttle refuses a request if the caller exceeds its rate limit or its limit of concurrent requests. If it returns a
 // web.CallerUsage, the request holds a slot in it, which must be released when the request ends.
-func (room *Handlers) Throttle(rq web.Request, r *web.ServedRoute) (*web.CallerUsage, error) {
+func (h *Handlers) Throttle(rq web.Request, r *web.ServedRoute) (*web.CallerUsage, error) {
 	cfg := rq.Node.LiveConfig.Load()
 	perSecond := cfg.Rates.Reads
 	if r.Verb == access.Write {
@@ -90,7 +90,7 @@ func (room *Handlers) Throttle(rq web.Request, r *web.ServedRoute) (*web.CallerU
 	if who == "" {
 		who = networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
 	}
-	mine := room.CallerUsage.Find(who)
+	mine := h.CallerUsage.Find(who)
 	if mine.InFlight.Add(1) > web.PerCallerLimit(cfg.MaxInFlight) && fair {
 		mine.FinishRequest()
 		rq.Node.Counters.Throttled.Inc()
@@ -143,9 +143,9 @@ func allowRequest(rq web.Request, l *rate.Limiter, perSecond int) bool {
 
 // badCredentialsLimiter returns the limiter for invalid credentials from the request's address, or an error if
 // its limit is exceeded.
-func (room *Handlers) badCredentialsLimiter(rq web.Request) (*rate.Limiter, error) {
+func (h *Handlers) badCredentialsLimiter(rq web.Request) (*rate.Limiter, error) {
 	from := networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
-	wrong := room.CallerUsage.Find(from).BadCredentials
+	wrong := h.CallerUsage.Find(from).BadCredentials
 	if web.AuthMode(rq) == config.AuthEnforce && wrong.Tokens() < 1 {
 		rq.Node.Counters.Throttled.Inc()
 		return nil, model.Errorf(model.CodeThrottled, "%s has sent too many wrong credentials; try again", from)

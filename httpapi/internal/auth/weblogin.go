@@ -67,7 +67,7 @@ func BeginLogin(rq web.Request, name string) error {
 }
 
 // FinishLogin handles a browser that returns from an issuer.
-func (room *Handlers) FinishLogin(rq web.Request, name string) error {
+func (h *Handlers) FinishLogin(rq web.Request, name string) error {
 	var attempt webAttempt
 	text, err := base64.RawURLEncoding.DecodeString(string(rq.Ctx.Request.Header.Cookie(web.LoginAttemptCookie)))
 	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != callback(rq, name) {
@@ -100,7 +100,7 @@ func (room *Handlers) FinishLogin(rq web.Request, name string) error {
 	if err != nil {
 		return issuerFailed(rq, name, err)
 	}
-	login, err := room.signIn(rq, tokens)
+	login, err := h.signIn(rq, tokens)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 
 // BackUp makes a backup of a deployment's objects now. It uses one of the slots for exports. The response has a line of
 // progress each second, so that no proxy times out during a long backup.
-func (room *Handlers) BackUp(rq web.Request) error {
+func (h *Handlers) BackUp(rq web.Request) error {
 	s, cluster, err := subjectOf(rq)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
 	if err != nil {
@@ -31,7 +31,7 @@ func (room *Handlers) BackUp(rq web.Request) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	m, err := room.findGridsOfUnits(ctx, rq, &room.transferSlots, s.Deployment, grids.UnitsToBackUp(s.Units, cluster), cluster, false)
+	m, err := h.findGridsOfUnits(ctx, rq, &h.transferSlots, s.Deployment, grids.UnitsToBackUp(s.Units, cluster), cluster, false)
 	if err != nil {
 		return grids.WithoutClusterHint(err)
 	}

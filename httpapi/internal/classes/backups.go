@@ -56,14 +56,14 @@ func (r *accessibleBackups) ofCluster() []backup.Backup {
 
 // findBackups lists the backups of deployment key that the caller may use. id is the id or the name, such as "latest",
 // of the backup that the caller wants. If findBackups succeeds, leave must be called to release the request's slot.
-func (room *Handlers) findBackups(ctx context.Context, rq web.Request, key, id string) (r accessibleBackups, leave func(), err error) {
+func (h *Handlers) findBackups(ctx context.Context, rq web.Request, key, id string) (r accessibleBackups, leave func(), err error) {
 	r.key = key
 	if r.cluster, err = clusterChoice(rq); err != nil {
 		return r, nil, err
 	}
 	// The project is not known yet, so the limit per project is applied to each caller instead.
 	caller, _ := web.PrincipalAndCredential(rq.Ctx)
-	if leave, err = room.backupSlots.take(caller, key+" for "+caller); err != nil {
+	if leave, err = h.backupSlots.take(caller, key+" for "+caller); err != nil {
 		rq.Node.Counters.Throttled.Inc()
 		return r, nil, model.Errorf(model.CodeThrottled, "this node is reading too many backups; try again")
 	}
@@ -202,8 +202,8 @@ func (r *accessibleBackups) isRestoredLatest() bool {
 }
 
 // ListBackups lists the backups of a deployment's objects.
-func (room *Handlers) ListBackups(rq web.Request, key string) error {
-	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, model.LatestBackup)
+func (h *Handlers) ListBackups(rq web.Request, key string) error {
+	r, leave, err := h.findBackups(rq.Node.Closing, rq, key, model.LatestBackup)
 	if err != nil {
 		return err
 	}
@@ -426,14 +426,14 @@ func (r *accessibleBackups) refuseEmptied(view storage.Reader, own []backup.Back
 }
 
 // ExportBackup streams the objects of a backup, in the format of an export.
-func (room *Handlers) ExportBackup(rq web.Request, key string) error {
+func (h *Handlers) ExportBackup(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err != nil {
 		return err
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	r, leave, err := room.findBackups(ctx, rq, key, id)
+	r, leave, err := h.findBackups(ctx, rq, key, id)
 	if err != nil {
 		return err
 	}

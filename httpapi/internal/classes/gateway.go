@@ -80,8 +80,8 @@ var unforwardedHeaders = []string{
 }
 
 // ProxyToGateway forwards a request to the gateway.
-func (room *Handlers) ProxyToGateway(rq web.Request) error {
-	g := room.gateway
+func (h *Handlers) ProxyToGateway(rq web.Request) error {
+	g := h.gateway
 	if g == nil {
 		return model.Errorf(model.CodeUnavailable, "this node has no gateway configured: set gateway.url (GATEWAY_URL)")
 	}
@@ -95,7 +95,7 @@ func (room *Handlers) ProxyToGateway(rq web.Request) error {
 	for name := range rq.Ctx.QueryArgs().All() {
 		rq.KnownParameters.Add(string(name)) // the gateway interprets it
 	}
-	target, err := room.gatewayTarget(rq)
+	target, err := h.gatewayTarget(rq)
 	if err != nil {
 		return err
 	}
@@ -123,24 +123,24 @@ func (room *Handlers) ProxyToGateway(rq web.Request) error {
 	response, err := g.transport.RoundTrip(request)
 	if err != nil {
 		silence.end()
-		return room.gatewayFailed(ctx, rq, err)
+		return h.gatewayFailed(ctx, rq, err)
 	}
 	return relayResponse(rq, response, silence)
 }
 
 // gatewayTarget returns the URL to forward the request to. The path keeps its escapes.
-func (room *Handlers) gatewayTarget(rq web.Request) (string, error) {
+func (h *Handlers) gatewayTarget(rq web.Request) (string, error) {
 	path := strings.TrimPrefix(string(rq.Ctx.URI().PathOriginal()), GatewayPath)
 	for segment := range strings.SplitSeq(path, "/") {
 		if plain, ok := web.UnescapeSegment(segment); !ok || plain == "." || plain == ".." {
 			return "", web.InvalidField("path", "the path contains %q", web.Printable([]byte(segment)))
 		}
 	}
-	base := room.gateway.URL
+	base := h.gateway.URL
 	if rest, named := strings.CutPrefix(path, "env/"); named {
 		var env string
 		env, path, _ = strings.Cut(rest, "/")
-		base = cmp.Or(room.gateway.URLs[env], base)
+		base = cmp.Or(h.gateway.URLs[env], base)
 	}
 	if rq.Node.Config.Legacy {
 		var err error
@@ -190,10 +190,10 @@ func isOurs(rq web.Request, credentials []byte) bool {
 }
 
 // gatewayFailed returns an error that explains why the gateway did not respond.
-func (room *Handlers) gatewayFailed(ctx context.Context, rq web.Request, err error) error {
+func (h *Handlers) gatewayFailed(ctx context.Context, rq web.Request, err error) error {
 	reason := "it cannot be reached"
 	if errors.Is(context.Cause(ctx), errSilent) {
-		reason = "it did not answer within " + room.gateway.Timeout.String()
+		reason = "it did not answer within " + h.gateway.Timeout.String()
 	}
 	rq.Node.LoggerFor(rq.Ctx).Debug("pass a request on to the gateway", "err", err)
 	return &model.Error{Code: model.CodeUnavailable, Message: "the gateway does not answer: " + reason, Err: err}

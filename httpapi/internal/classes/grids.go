@@ -83,7 +83,7 @@ func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 // findGrid finds the data grid of the deployment in the request path, if the caller is a developer in its project.
 // cluster may be "" if the deployment runs in only one cluster. If findGrid succeeds, leave must be called to release
 // the request's slot. Before a collection is used, plans.CheckCollections must accept it.
-func (room *Handlers) findGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
+func (h *Handlers) findGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
 	var units []model.UnitStatus
 	if g.Deployment, units, err = rq.AuthorizedDeploymentInCluster(cluster); err != nil {
 		return g, nil, err
@@ -99,7 +99,7 @@ func (room *Handlers) findGrid(ctx context.Context, rq web.Request, cluster stri
 		// it would be lost.
 		return g, nil, g.ExplainNotReady(model.GridNotReady("the deployment does not run in cluster %s yet", g.Unit.Cluster))
 	}
-	if leave, err = room.callSlots.take(cmp.Or(g.Deployment.Project, model.DefaultProject), slotOf(&g.Deployment, cluster)); err != nil {
+	if leave, err = h.callSlots.take(cmp.Or(g.Deployment.Project, model.DefaultProject), slotOf(&g.Deployment, cluster)); err != nil {
 		rq.Node.Counters.Throttled.Inc()
 		return g, nil, err
 	}
@@ -137,20 +137,20 @@ func noPartition(collection string, partitions, asked uint32) error {
 
 // findGrids finds the data grids of the deployment in the request path, if the caller is a developer in its project.
 // Before a collection is used, plans.CheckCollections must accept it.
-func (room *Handlers) findGrids(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
+func (h *Handlers) findGrids(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
 	d, units, err := rq.AuthorizedDeployment()
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
 	if err != nil {
 		return nil, err
 	}
-	return room.findGridsOfUnits(ctx, rq, slots, d, units, cluster, toWrite)
+	return h.findGridsOfUnits(ctx, rq, slots, d, units, cluster, toWrite)
 }
 
 // findGridsOfUnits is like findGrids, for a deployment and units that were already read and authorized.
-func (room *Handlers) findGridsOfUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*grids.Map, error) {
+func (h *Handlers) findGridsOfUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*grids.Map, error) {
 	rq.SetAuditCluster(cmp.Or(cluster, onlyCluster(units)))
-	target := grids.Target{Deployment: d, Units: units, Cluster: cluster, ForWriting: toWrite, IsTransfer: slots == &room.transferSlots}
-	return room.grids.FindGrids(ctx, target, func(project string) (leave func(), err error) {
+	target := grids.Target{Deployment: d, Units: units, Cluster: cluster, ForWriting: toWrite, IsTransfer: slots == &h.transferSlots}
+	return h.grids.FindGrids(ctx, target, func(project string) (leave func(), err error) {
 		if leave, err = slots.take(project, d.Key); err != nil {
 			rq.Node.Counters.Throttled.Inc()
 		}

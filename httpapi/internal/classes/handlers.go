@@ -22,23 +22,23 @@ type Handlers struct {
 
 // NewHandlers returns Handlers with all slots free. It opens no connection.
 func NewHandlers(cfg web.Config, service *grids.Service) *Handlers {
-	room := &Handlers{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service, publishing: make(chan struct{}, 1)}
-	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
-	room.backupSlots.gridLimits = readLimits
-	return room
+	h := &Handlers{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service, publishing: make(chan struct{}, 1)}
+	h.callSlots.gridLimits, h.readSlots.gridLimits, h.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
+	h.backupSlots.gridLimits = readLimits
+	return h
 }
 
 // HasGateway reports whether a gateway is configured.
-func (room *Handlers) HasGateway() bool { return room.gateway != nil }
+func (h *Handlers) HasGateway() bool { return h.gateway != nil }
 
 // SlotsInUse returns how many concurrency slots the listings, exports and imports of objects hold, including the slots
 // for large objects.
-func (room *Handlers) SlotsInUse() int {
-	return room.readSlots.taken() + room.transferSlots.taken() + room.grids.LargeObjects.InUse()
+func (h *Handlers) SlotsInUse() int {
+	return h.readSlots.taken() + h.transferSlots.taken() + h.grids.LargeObjects.InUse()
 }
 
 // Close closes the idle connections to the gateway and the compiler.
-func (room *Handlers) Close() {
-	room.gateway.close()
-	room.scripts.close()
+func (h *Handlers) Close() {
+	h.gateway.close()
+	h.scripts.close()
 }

@@ -19,14 +19,14 @@ import (
 
 // Invoke runs a method of a deployment. This node calls the data grid itself, without involving the leader, and never
 // retries the call.
-func (room *Handlers) Invoke(rq web.Request) error {
+func (h *Handlers) Invoke(rq web.Request) error {
 	call, err := readCall(rq)
 	if err != nil {
 		return err
 	}
 	ctx := rq.TimeoutContext(model.MaxCallTime)
 	defer ctx.Release()
-	g, leave, err := room.findGrid(ctx, rq, call.Cluster)
+	g, leave, err := h.findGrid(ctx, rq, call.Cluster)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
 	if err != nil {
 		return err

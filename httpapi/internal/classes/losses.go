@@ -15,8 +15,8 @@ import (
 // planRecovery returns the record of a new recovery, which imports the objects that a site has lost. The record lists
 // the site's open losses, which are backups with objects that the site lacks. If there is nothing to recover, the
 // record is already marked as done. planRecovery does not contact the cluster.
-func (room *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
-	r, leave, err := room.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
+func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
+	r, leave, err := h.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
 	if err != nil {
 		return record, err
 	}
@@ -54,12 +54,12 @@ func (r *accessibleBackups) openLosses(cluster string) []backup.Backup {
 
 // DismissLoss records that the user does not want the lost objects in a backup back. The backup then no longer counts
 // as an open loss of its site.
-func (room *Handlers) DismissLoss(rq web.Request, key string) error {
+func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return err
 	}
-	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, id)
+	r, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 // AnswerMethods responds with the methods of a deployment's class. While the rollout of a change is paused before any
 // cluster has it, the list also has the old methods that still run, and marks the new methods that do not run yet.
-func (room *Handlers) AnswerMethods(rq web.Request, key string) error {
+func (h *Handlers) AnswerMethods(rq web.Request, key string) error {
 	var d model.Deployment
 	var p model.Package
 	var found bool
@@ -39,7 +39,7 @@ func (room *Handlers) AnswerMethods(rq web.Request, key string) error {
 		return web.DeploymentMissing(key)
 	}
 	gateway := ""
-	if g := room.gateway; g != nil {
+	if g := h.gateway; g != nil {
 		if len(d.PlacedOn) > 0 {
 			gateway = g.URLs[d.PlacedOn[0].Cluster]
 		}

@@ -42,7 +42,7 @@ func clusterChoice(rq web.Request) (string, error) {
 }
 
 // ExportObjects streams all objects of a deployment, or those whose id has the requested prefix.
-func (room *Handlers) ExportObjects(rq web.Request) error {
+func (h *Handlers) ExportObjects(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	prefix, badPrefix := idPrefix(rq)
 	if err := cmp.Or(err, rq.RefuseEmpty("prefix"), badPrefix, rq.CheckSpelling()); err != nil {
@@ -50,7 +50,7 @@ func (room *Handlers) ExportObjects(rq web.Request) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	m, err := room.findGrids(ctx, rq, &room.transferSlots, cluster, false)
+	m, err := h.findGrids(ctx, rq, &h.transferSlots, cluster, false)
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ type shardBatch struct {
 
 // ImportObjects writes a batch of objects. It reads the body as a stream, after the checks, so that no memory is spent
 // on the body of a refused caller.
-func (room *Handlers) ImportObjects(rq web.Request) error {
+func (h *Handlers) ImportObjects(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	overwrite, _, badSwitch := rq.QueryBool("overwrite")
 	if err := cmp.Or(err, rq.RefuseEmpty("overwrite"), badSwitch, rq.CheckSpelling()); err != nil {
@@ -37,7 +37,7 @@ func (room *Handlers) ImportObjects(rq web.Request) error {
 	}
 	reaching, cancel := objectsDeadline(rq)
 	defer cancel()
-	m, err := room.findGrids(reaching, rq, &room.transferSlots, cluster, true)
+	m, err := h.findGrids(reaching, rq, &h.transferSlots, cluster, true)
 	if err != nil {
 		return err
 	}

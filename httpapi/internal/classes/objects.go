@@ -88,7 +88,7 @@ func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 }
 
 // ListObjects returns a page of objects, which may span several shards.
-func (room *Handlers) ListObjects(rq web.Request) error {
+func (h *Handlers) ListObjects(rq web.Request) error {
 	q, err := objectQuery(rq)
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (room *Handlers) ListObjects(rq web.Request) error {
 	defer cancel()
 	// An import first lists with limit 0 to learn the collections. Such a request must therefore reach the data grids
 	// that a write would reach.
-	m, err := room.findGrids(ctx, rq, &room.readSlots, q.Cluster, q.Limit == 0)
+	m, err := h.findGrids(ctx, rq, &h.readSlots, q.Cluster, q.Limit == 0)
 	if err != nil {
 		return err
 	}
@@ -205,14 +205,14 @@ func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
 }
 
 // GetObject returns one object, as a line of an export.
-func (room *Handlers) GetObject(rq web.Request) error {
+func (h *Handlers) GetObject(rq web.Request) error {
 	ref, asText, err := objectRef(rq)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
-	m, err := room.findGrids(ctx, rq, &room.readSlots, ref.Cluster, false)
+	m, err := h.findGrids(ctx, rq, &h.readSlots, ref.Cluster, false)
 	if err != nil {
 		return err
 	}

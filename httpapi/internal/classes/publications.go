@@ -53,7 +53,7 @@ func ListPublications(rq web.Request, key string) error {
 
 // Publish stores a file as the next version of a publication. It reads the body as a stream, after the checks, so that
 // no memory is spent on the body of a refused caller.
-func (room *Handlers) Publish(rq web.Request, name string) error {
+func (h *Handlers) Publish(rq web.Request, name string) error {
 	rq.KnownParameters.Add("max_change")
 	asked, err := versionRequest(rq, name)
 	if err != nil {
@@ -69,7 +69,7 @@ func (room *Handlers) Publish(rq web.Request, name string) error {
 	if err := checkPublishing(rq, asked); err != nil {
 		return err
 	}
-	leave, err := room.transferSlots.take(cmp.Or(d.Project, model.DefaultProject), d.Key)
+	leave, err := h.transferSlots.take(cmp.Or(d.Project, model.DefaultProject), d.Key)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (room *Handlers) Publish(rq web.Request, name string) error {
 		return err
 	}
 	defer func() { _ = text.Close() }() // only read
-	return room.changePublications(rq, d.Key, func(ctx context.Context, s *publications.State) error {
+	return h.changePublications(rq, d.Key, func(ctx context.Context, s *publications.State) error {
 		result, err := s.Publish(ctx, asked, text)
 		rq.SetAuditObjectCount(result.Objects)
 		return rq.AnswerResult(result, err)
@@ -108,7 +108,7 @@ func checkPublishing(rq web.Request, asked *publications.Request) error {
 }
 
 // UndoPublication publishes the objects of an earlier version again.
-func (room *Handlers) UndoPublication(rq web.Request, name string) error {
+func (h *Handlers) UndoPublication(rq web.Request, name string) error {
 	version, _, badVersion := rq.QueryCount("to_version")
 	asked, err := versionRequest(rq, name)
 	if err := cmp.Or(badVersion, err); err != nil {
@@ -117,7 +117,7 @@ func (room *Handlers) UndoPublication(rq web.Request, name string) error {
 	if err := checkPublishing(rq, asked); err != nil {
 		return err
 	}
-	return room.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
+	return h.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
 		result, err := s.Undo(ctx, asked, uint64(version)) //nolint:gosec // a count is not negative
 		rq.SetAuditObjectCount(result.Objects)
 		return rq.AnswerResult(result, err)
@@ -140,12 +140,12 @@ func receiveFile(rq web.Request) (io.ReadCloser, error) {
 }
 
 // RemovePublication removes a publication, so that it is no longer delivered to sites.
-func (room *Handlers) RemovePublication(rq web.Request, name string) error {
+func (h *Handlers) RemovePublication(rq web.Request, name string) error {
 	asked, err := publicationRequest(rq, name)
 	if err != nil {
 		return err
 	}
-	return room.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
+	return h.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
 		return rq.AnswerResult(s.Remove(ctx, asked))
 	})
 }
@@ -173,12 +173,12 @@ func publicationRequest(rq web.Request, name string) (*publications.Request, err
 
 // changePublications reads a deployment's publications, and calls change with them. This node runs one such change at a
 // time, which limits the memory used and spares callers write conflicts.
-func (room *Handlers) changePublications(rq web.Request, key string, change func(context.Context, *publications.State) error) error {
+func (h *Handlers) changePublications(rq web.Request, key string, change func(context.Context, *publications.State) error) error {
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
 	select {
-	case room.publishing <- struct{}{}:
-		defer func() { <-room.publishing }()
+	case h.publishing <- struct{}{}:
+		defer func() { <-h.publishing }()
 	case <-ctx.Done():
 		return model.Errorf(model.CodeThrottled, "this node is busy with other publications; try again")
 	}

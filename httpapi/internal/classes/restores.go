@@ -22,7 +22,7 @@ import (
 
 // Restore chooses a backup that the caller may use, and stores the request to restore it. If the same restore is
 // already running, Restore responds with its status.
-func (room *Handlers) Restore(rq web.Request) error {
+func (h *Handlers) Restore(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
 	id, _, badID := rq.Query("backup")
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
@@ -44,7 +44,7 @@ func (room *Handlers) Restore(rq web.Request) error {
 	rq.SetAuditCluster(serving.Cluster)
 	var b backup.Backup
 	if id != model.LostBackup {
-		if b, err = room.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
+		if b, err = h.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (room *Handlers) Restore(rq web.Request) error {
 	}
 	var next storage.ObjectRestore
 	if id == model.LostBackup {
-		next, err = room.planRecovery(rq, &d, serving)
+		next, err = h.planRecovery(rq, &d, serving)
 	} else {
 		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
 	}
@@ -93,8 +93,8 @@ func (room *Handlers) Restore(rq web.Request) error {
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name.
-func (room *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
-	r, leave, err := room.findBackups(rq.Node.Closing, rq, key, id)
+func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
+	r, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return backup.Backup{}, err
 	}
@@ -127,9 +127,9 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 		rq.Warn("the volume has been full, so the backup of the replaced objects may lack the writes since then; to keep those, first run oprc-pm objects export")
 	}
 	// The backup is compressed, so the size of the current objects is usually the better estimate of the space needed.
-	if room := claims.Room; room != nil && room.Spare < max(room.Held, b.Size) {
+	if space := claims.Room; space != nil && space.Spare < max(space.Held, b.Size) {
 		rq.Warn(fmt.Sprintf("both claims share a disk that has %d MiB to spare, and the objects may need %d MiB; the restore is canceled before it fills that disk",
-			max(room.Spare, 0)>>20, max(room.Held, b.Size)>>20+1))
+			max(space.Spare, 0)>>20, max(space.Held, b.Size)>>20+1))
 	}
 	if b.Cluster != "" && b.Cluster != unit.Cluster {
 		rq.Warn("backup " + b.ID + " has the objects of cluster " + b.Cluster + ", not those of " + unit.Cluster)

@@ -13,8 +13,8 @@ import (
 
 // DeployScript compiles a script, sets it as the code of its class, and deploys the class. Settings that the request
 // does not name keep their stored values.
-func (room *Handlers) DeployScript(rq web.Request) error {
-	scripting, in, err := room.script(rq, true)
+func (h *Handlers) DeployScript(rq web.Request) error {
+	scripting, in, err := h.script(rq, true)
 	if err != nil {
 		return err
 	}

@@ -44,11 +44,11 @@ func (s *scripting) close() {
 }
 
 // scripting returns the support for scripts, or an error that explains why it is unavailable.
-func (room *Handlers) scripting() (*scripting, error) {
-	if room.scripts == nil {
+func (h *Handlers) scripting() (*scripting, error) {
+	if h.scripts == nil {
 		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
 	}
-	return room.scripts, nil
+	return h.scripts, nil
 }
 
 // scriptRequest has the fields of all script requests.
@@ -85,9 +85,9 @@ type scriptAnswer struct {
 }
 
 // script reads and validates a script request. If named is true, the request must name a package and a class.
-func (room *Handlers) script(rq web.Request, named bool) (*scripting, scriptRequest, error) {
+func (h *Handlers) script(rq web.Request, named bool) (*scripting, scriptRequest, error) {
 	in := scriptRequest{}
-	scripting, err := room.scripting()
+	scripting, err := h.scripting()
 	if err != nil {
 		return nil, in, err
 	}
@@ -161,8 +161,8 @@ func answerScript(rq web.Request, answer scriptAnswer) error {
 }
 
 // CompileScript reports whether a source compiles.
-func (room *Handlers) CompileScript(rq web.Request) error {
-	scripting, in, err := room.script(rq, false)
+func (h *Handlers) CompileScript(rq web.Request) error {
+	scripting, in, err := h.script(rq, false)
 	if err != nil {
 		return err
 	}
@@ -174,8 +174,8 @@ func (room *Handlers) CompileScript(rq web.Request) error {
 }
 
 // BuildScript builds a source, and stores the source and the module.
-func (room *Handlers) BuildScript(rq web.Request) error {
-	scripting, in, err := room.script(rq, true)
+func (h *Handlers) BuildScript(rq web.Request) error {
+	scripting, in, err := h.script(rq, true)
 	if err != nil {
 		return err
 	}
@@ -240,8 +240,8 @@ type sourceAnswer struct {
 
 // GetScript returns the source of a script. The path names either the script's class or the function that runs the
 // script.
-func (room *Handlers) GetScript(rq web.Request) error {
-	if _, err := room.scripting(); err != nil {
+func (h *Handlers) GetScript(rq web.Request) error {
+	if _, err := h.scripting(); err != nil {
 		return err
 	}
 	pkg, err := rq.PathParam("name")
@@ -309,8 +309,8 @@ type testLog struct {
 }
 
 // TestScript asks the compiler service to run one method of a script, and responds with the result.
-func (room *Handlers) TestScript(rq web.Request) error {
-	scripting, in, err := room.script(rq, false)
+func (h *Handlers) TestScript(rq web.Request) error {
+	scripting, in, err := h.script(rq, false)
 	if err != nil {
 		return err
 	}

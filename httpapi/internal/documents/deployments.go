@@ -20,14 +20,14 @@ import (
 const viewMethods = "methods"
 
 // GetDeployment answers GET /api/v1/deployments/{key}.
-func (room *Handlers) GetDeployment(rq web.Request, key string) error {
+func (h *Handlers) GetDeployment(rq web.Request, key string) error {
 	view, err := rq.QueryView(web.ViewFull, web.ViewSummary, web.ViewYAML, viewMethods)
 	if err != nil {
 		return err
 	}
 	switch {
 	case view == viewMethods:
-		return room.AnswerMethods(rq, key)
+		return h.AnswerMethods(rq, key)
 	case view != web.ViewFull:
 		return answerView(rq, key, view)
 	case wantsDerivedValues(rq):

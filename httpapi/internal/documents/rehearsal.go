@@ -27,7 +27,7 @@ var errRehearsalTime = fmt.Errorf("it took more than %v; oprc-pm rehearse has no
 
 // Rehearse simulates a change, and optionally the loss of a cluster after it, and responds with a report. Input that is
 // obviously wrong is refused immediately. The response is JSON, preceded by any number of line breaks.
-func (room *Handlers) Rehearse(rq web.Request) error {
+func (h *Handlers) Rehearse(rq web.Request) error {
 	lose, err := rq.QueryName("lose")
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (room *Handlers) Rehearse(rq web.Request) error {
 	if rq.Node.Rehearse == nil {
 		return model.Errorf(model.CodeUnavailable, "this node cannot rehearse; oprc-pm rehearse can, on any machine")
 	}
-	if !room.rehearsing.TryLock() {
+	if !h.rehearsing.TryLock() {
 		return model.Errorf(model.CodeUnavailable, "this node is rehearsing another change; try again in a minute")
 	}
 	ctx, cancel := context.WithCancel(rq.Node.Closing) // shutdown cancels this before it waits for requests
@@ -70,7 +70,7 @@ func (room *Handlers) Rehearse(rq web.Request) error {
 	}
 	id := rq.ID()
 	go func() { // ends with the stream
-		defer room.rehearsing.Unlock()
+		defer h.rehearsing.Unlock()
 		defer timeOut()
 		report, err := rq.Node.Rehearse(ctx, r)
 		if err != nil {

@@ -19,7 +19,7 @@ type platformSummary struct {
 }
 
 // Summary returns an operator's overview of the whole platform.
-func (room *Handlers) Summary(rq web.Request) error {
+func (h *Handlers) Summary(rq web.Request) error {
 	var answer platformSummary
 	err := rq.Read(func(r storage.Reader) error {
 		answer.Failover = model.FailoverSummary{}
@@ -33,7 +33,7 @@ func (room *Handlers) Summary(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	if answer.Backup, err = room.backups.get(rq.Node); err != nil {
+	if answer.Backup, err = h.backups.get(rq.Node); err != nil {
 		return err
 	}
 	return rq.AnswerValue(answer)

@@ -140,7 +140,7 @@ type restoreAnswer struct {
 }
 
 // RestoreSnapshot replaces the control plane's state with the backup in the body.
-func (room *Handlers) RestoreSnapshot(rq web.Request) error {
+func (h *Handlers) RestoreSnapshot(rq web.Request) error {
 	snapshots, err := snapshotsOf(rq)
 	if err != nil {
 		return err
@@ -153,26 +153,26 @@ func (room *Handlers) RestoreSnapshot(rq web.Request) error {
 	if len(body) == 0 {
 		return web.InvalidField("body", "the body must be a backup")
 	}
-	if !room.restoring.TryLock() {
+	if !h.restoring.TryLock() {
 		return model.Errorf(model.CodeUnavailable, "this node is restoring another backup; try again")
 	}
-	defer room.restoring.Unlock()
+	defer h.restoring.Unlock()
 	still := func() error { return stillAllowed(rq, storage.ReadOptions{}) }
 	if err := still(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(rq.Node.Base, restoreTimeout)
 	defer cancel()
-	h, result, err := snapshots.Restore(ctx, bytes.NewReader(body), backup.RestoreOptions{
+	header, result, err := snapshots.Restore(ctx, bytes.NewReader(body), backup.RestoreOptions{
 		Force: force, Access: isAdmin(rq), AccessStays: rq.Warn, Still: still,
 	})
 	if err != nil {
 		return err
 	}
 	rq.SetIndex(result.Index)
-	recordRestore(rq, h)
+	recordRestore(rq, header)
 	return rq.AnswerValue(restoreAnswer{
-		Status: "restored", Index: result.Index, FromCluster: h.ClusterID, FromIndex: h.Index, ContentDigest: h.ContentDigest, Documents: h.Documents,
+		Status: "restored", Index: result.Index, FromCluster: header.ClusterID, FromIndex: header.Index, ContentDigest: header.ContentDigest, Documents: header.Documents,
 	})
 }
 
@@ -224,8 +224,8 @@ func ListSnapshots(rq web.Request) error {
 }
 
 // RunSnapshot creates a backup now, at the destinations of scheduled backups.
-func (room *Handlers) RunSnapshot(rq web.Request) error {
-	defer room.backups.forget()
+func (h *Handlers) RunSnapshot(rq web.Request) error {
+	defer h.backups.forget()
 	return answerBackups(rq, restoreTimeout, web.Snapshots.Run)
 }
 

@@ -20,7 +20,7 @@ func (a *Archive) VerifyAndOpen(ctx context.Context, b Backup) (export func(cont
 	for _, d := range b.destinations {
 		folder := d.in(b.folder)
 		if err = checkCopy(ctx, folder, b, io.Discard); err == nil {
-			if b.marked { // a person has mended it
+			if b.marked { // a person has repaired it
 				_ = folder.Remove(ctx, b.ID+damagedSuffix) // the next check tries again
 			}
 			return func(ctx context.Context, w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil

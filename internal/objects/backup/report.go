@@ -126,7 +126,7 @@ func (k *keeper) evaluateCondition(s *Subject, status model.BackupStatus) model.
 	case len(failed) > 0:
 		return condition(model.ConditionFalse, model.ReasonObjectBackupFailed, "%s", k.explain(failed, "failed, and will be retried"))
 	case untried && before.Reason == model.ReasonObjectBackupFailed && slices.ContainsFunc(k.series, (*series).isRunning):
-		return condition(before.Status, before.Reason, "%s", before.Message) // a change of leader mends nothing
+		return condition(before.Status, before.Reason, "%s", before.Message) // a change of leader fixes nothing
 	case len(s.unguarded()) > 0:
 		return condition(model.ConditionFalse, model.ReasonBackupNeedsGuard, "the objects in %s are not backed up, because the default backups need a guard", model.NameList(s.unguarded()))
 	case status.Clusters == 0:

@@ -129,7 +129,7 @@ func (x *indexer) sorted(r run, isFirst bool) run {
 		if next := slices.IndexFunc(r.entries, func(e entry) bool { return e.sequence != first }); next > 0 {
 			count, sequence = next, r.entries[next].sequence-1
 		} else if len(x.journals) > 1 {
-			sequence = first // the other journals vouch for it
+			sequence = first // the other journals confirm it
 		}
 		for i := range count {
 			r.entries[i].sequence = sequence

@@ -170,7 +170,7 @@ func (r *run) read(ctx context.Context) (map[string]*State, error) {
 func (r *run) reconcile(ctx context.Context, states map[string]*State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	errands, reports, all := map[deliveryKey]*pendingDelivery{}, map[siteKey]report{}, map[siteKey]siteUpdate{}
+	deliveries, reports, all := map[deliveryKey]*pendingDelivery{}, map[siteKey]report{}, map[siteKey]siteUpdate{}
 	maps.DeleteFunc(r.deploymentSemaphores, func(key string, _ chan struct{}) bool { return states[key] == nil })
 	changed := map[string]bool{}
 	for key, s := range states {
@@ -182,17 +182,17 @@ func (r *run) reconcile(ctx context.Context, states map[string]*State) {
 			if heard, is := r.reports[place]; is && heard.shouldRecordAt(at) {
 				reports[place], changed[key] = heard, true
 			}
-			if all[place] = (siteUpdate{reports[place], r.reconcileSite(ctx, s, at, errands)}); all[place].trouble != at.Delivery {
+			if all[place] = (siteUpdate{reports[place], r.reconcileSite(ctx, s, at, deliveries)}); all[place].trouble != at.Delivery {
 				changed[key] = true
 			}
 		}
 	}
 	for key, e := range r.pending {
-		if errands[key] == nil {
+		if deliveries[key] == nil {
 			e.interrupt()
 		}
 	}
-	r.pending, r.reports = errands, reports
+	r.pending, r.reports = deliveries, reports
 	r.updates.Store(&all)
 	for key := range changed {
 		r.OnChange(key)

@@ -51,9 +51,9 @@ func (e *pendingDelivery) interrupt() {
 
 // reconcileSite adds the site's pending deliveries to the given map, starts the next one, and returns the site's worst
 // delivery problem. A guard accepts one delivery at a time, so the smallest file goes first.
-func (r *run) reconcileSite(ctx context.Context, s *State, at *site, errands map[deliveryKey]*pendingDelivery) (worst model.DeliveryTrouble) {
+func (r *run) reconcileSite(ctx context.Context, s *State, at *site, deliveries map[deliveryKey]*pendingDelivery) (worst model.DeliveryTrouble) {
 	lacking := slices.DeleteFunc(s.wantedAt(at), at.has)
-	if at.isOffline { // a night mends nothing
+	if at.isOffline { // going offline does not fix the trouble
 		if slices.ContainsFunc(lacking, func(p *storage.Publication) bool { return p.Name == at.Delivery.Publication }) {
 			return at.Delivery
 		}
@@ -65,7 +65,7 @@ func (r *run) reconcileSite(ctx context.Context, s *State, at *site, errands map
 	for _, p := range lacking {
 		key := deliveryKey{s.key, at.Cluster, p.Name}
 		e := cmp.Or(r.pending[key], newPendingDelivery(p, at))
-		errands[key], isBusy = e, isBusy || e.stop != nil
+		deliveries[key], isBusy = e, isBusy || e.stop != nil
 		reason, message := s.cause(p, at)
 		e.update(p, at, reason)
 		if reason == model.DeliveryUnderway && !time.Now().Before(e.retryAt) {

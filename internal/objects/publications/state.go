@@ -88,15 +88,15 @@ func (at *site) read(r storage.Reader, key string) error {
 	}
 	var health model.ClusterHealth
 	restore, err := storage.ReadObjectRestore(r, key, at.Cluster)
-	wishes, unread := storage.RecoveryRequestsAt(r, at.Cluster)
+	requests, unread := storage.RecoveryRequestsAt(r, at.Cluster)
 	err = cmp.Or(err, unread, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
 	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health) || health.IsSilent()
 	hasSwitched := !restore.SwitchedAt.IsZero() && (!restore.Step.HasEnded() || time.Since(restore.EndedAt) < switchNotice)
 	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
 	// A replaced machine gets no publication until its objects are recovered. Without published data such as prices,
 	// the application can't create new data there that would conflict with the recovery.
-	isWished := slices.Contains(wishes, key) || restore.SiteReplaced != 0 && restore.Step == model.RestoreMending && !hasSwitched
-	at.isRestoring = isMoving || isWished || restore.Step == model.RestoreFilling
+	isRequested := slices.Contains(requests, key) || restore.SiteReplaced != 0 && restore.Step == model.RestoreMending && !hasSwitched
+	at.isRestoring = isMoving || isRequested || restore.Step == model.RestoreFilling
 	if restore.Stuck && restore.MayBeCanceled() && at.isRestoring {
 		at.stuckRestore = restore.Message
 	}

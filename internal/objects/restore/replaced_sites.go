@@ -64,7 +64,7 @@ func (r *Restorer) startRecoveriesAt(ctx context.Context, term uint64, cluster s
 	}
 	site.Restore = waiting
 	put, err := storage.NewPutSite(cluster, site)
-	commands = append(commands, put) // it comes last, because the deliveries wait for the wish or for its record
+	commands = append(commands, put) // it comes last, because the deliveries wait for the request or for its record
 	for i := 0; err == nil && i < len(commands); i++ {
 		err = r.apply(ctx, term, commands[i])
 	}

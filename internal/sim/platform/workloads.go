@@ -250,14 +250,14 @@ func (c *Cluster) routes(r *classRuntime) routes {
 	}
 	stateful := map[string]bool{}
 	if r.spec.ODGM.Invocations != nil {
-		for binding, wished := range r.spec.ODGM.Invocations.Routes {
-			url := wished.URL
-			if url == "" || modules[urls[wished.FunctionKey]] != "" {
-				url = urls[wished.FunctionKey]
+		for binding, desired := range r.spec.ODGM.Invocations.Routes {
+			url := desired.URL
+			if url == "" || modules[urls[desired.FunctionKey]] != "" {
+				url = urls[desired.FunctionKey]
 			} else {
 				url = serviceURL(serviceOf(url), c.name)
 			}
-			byBinding[binding], stateful[binding] = url, !wished.Stateless
+			byBinding[binding], stateful[binding] = url, !desired.Stateless
 		}
 	}
 	list := make(routes, 0, len(byBinding))

@@ -34,7 +34,7 @@ type Config struct {
 	Dir string
 	// Second is the real duration of a simulated second.
 	Second time.Duration
-	// ControlAddr serves the routes that break and mend shops. If it is taken, a free port does.
+	// ControlAddr serves the routes that break and repair shops. If it is taken, a free port does.
 	ControlAddr string
 	Logger      *slog.Logger
 }

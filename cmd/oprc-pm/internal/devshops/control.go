@@ -41,7 +41,7 @@ func (c *Chain) serveControl(life context.Context) error {
 	return nil
 }
 
-// PrintHints prints how to break and mend a shop, if there is one. serverFlag ends each command of the program.
+// PrintHints prints how to break and repair a shop, if there is one. serverFlag ends each command of the program.
 func (c *Chain) PrintHints(program, serverFlag string) {
 	if len(c.shops) == 0 {
 		return

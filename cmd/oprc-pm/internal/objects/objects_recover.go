@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file has what the commands say about losses. The leader mends them, see package restore.
+// This file has what the commands say about losses. The leader recovers them, see package restore.
 
 // Of the conflicts of a loss, the first shownValues come with their values.
 const shownValues = 5
@@ -103,7 +103,7 @@ func (p commands) printRecovered(r model.ObjectRestore) {
 	p.Printf("%s", text)
 }
 
-// openLosses returns an error that names the conflicts of each loss that a mend has left open, or nil.
+// openLosses returns an error that names the conflicts of each loss that a recovery has left open, or nil.
 func openLosses(ctx context.Context, c *client.Client, r model.ObjectRestore) (failures error) {
 	if r.Step != model.RestoreDone || !slices.ContainsFunc(r.Losses, func(b model.ObjectBackup) bool { return b.IsOpenLoss() }) {
 		return nil
@@ -159,7 +159,7 @@ func (p commands) dismissLoss(ctx context.Context, c *client.Client, key, cluste
 	})
 }
 
-// closeImported backs up a site with an open loss after an import from a backup. Only a backup can show that it is mended.
+// closeImported backs up a site with an open loss after an import from a backup. Only a backup can show that the loss is recovered.
 func (p commands) closeImported(ctx context.Context, c *client.Client, im *objectImport) {
 	listed, _, _ := c.ObjectBackups(ctx, im.key, im.cluster) // otherwise the next scheduled backup closes the loss
 	at := slices.IndexFunc(listed, func(b model.ObjectBackup) bool { return b.IsOpenLoss() })

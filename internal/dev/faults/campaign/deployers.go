@@ -52,7 +52,7 @@ func (d *deployer) run(ctx context.Context) {
 
 // randomSpec returns the JSON of a deployment for one to three clusters, with a random placement method.
 func (d *deployer) randomSpec(key string) string {
-	wish := map[string]any{
+	spec := map[string]any{
 		"key": key, "package_name": "shop", "class_key": "A",
 		"functions": []map[string]any{{"function_key": "A.f", "provision_config": map[string]string{"container_image": "img:1"}, "config": map[string]string{"V": fmt.Sprint(d.random.IntN(1000))}}},
 	}
@@ -61,11 +61,11 @@ func (d *deployer) randomSpec(key string) string {
 		for _, n := range d.random.Perm(simulatedClusters)[:1+d.random.IntN(simulatedClusters)] {
 			names = append(names, d.load.cluster.sims[n].name)
 		}
-		wish["target_envs"] = names
+		spec["target_envs"] = names
 	} else {
-		wish["placement"] = map[string]int{"clusters": 1 + d.random.IntN(simulatedClusters)}
+		spec["placement"] = map[string]int{"clusters": 1 + d.random.IntN(simulatedClusters)}
 	}
-	text, _ := json.Marshal(wish) // Strings and numbers are always encodable.
+	text, _ := json.Marshal(spec) // Strings and numbers are always encodable.
 	return string(text)
 }
 
