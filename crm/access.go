@@ -107,9 +107,9 @@ func DetectedKubernetes(client Client) *model.ClusterKubernetes {
 	return nil
 }
 
-// findKubernetes detects access if the settings configure none. It tries the kubeconfig in the
-// cluster's folder or, if the CRM is a Service in the same Kubernetes, the credentials of this
-// node's pod. The access counts only if it has all permissions.
+// findKubernetes looks for access to the cluster's Kubernetes if the settings configure none. It tries the kubeconfig
+// in the cluster's secrets folder. Without that file, and if the CRM is a Service in the Kubernetes where this node
+// runs, it tries the credentials of this node's pod. The access counts only if it has all required permissions.
 func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) accessResult {
 	content, err := secretfile.New(c.kubeconfig()).ReadOptional()
 	if err != nil {
@@ -163,9 +163,9 @@ func grantCommand(ctx context.Context, cluster string, namespace *kube.Namespace
 // lookup finds the addresses of a host.
 type lookup func(ctx context.Context, host string) ([]string, error)
 
-// serviceNamespace returns the namespace of the Service in this Kubernetes that a URL points to, or
-// "" if it points elsewhere. own is the namespace of this node's pod. The name alone is not enough:
-// crm.dev may be a Service or an internet host.
+// serviceNamespace returns the namespace of the Service that a URL points to, or "" if the URL points to no Service of
+// the Kubernetes where this node runs. own is the namespace of this node's pod. The host is resolved, because its name
+// alone is ambiguous: crm.dev may be a Service or an internet host.
 func serviceNamespace(ctx context.Context, baseURL, own string, lookup lookup) string {
 	service, namespace := ServiceOf(baseURL)
 	if service == "" {

@@ -14,13 +14,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// An empty record needs two or three bytes in a response but hundreds in memory, so a byte limit
-// alone does not limit the cost of a response.
+// These constants limit how many things a CRM's response may hold. An empty record needs two or three bytes in a
+// response but hundreds in memory, so a byte limit alone does not limit the cost of a response.
 const (
 	// maxAnswerItems is how many records, or other items, a response may list.
 	maxAnswerItems = 100_000
-	// maxAnswerParts is how many objects and items a response may hold across all levels: ten per
-	// record.
+	// maxAnswerParts is how many nested objects and list items a response may hold in total, at any depth. It allows
+	// ten for each of maxAnswerItems records.
 	maxAnswerParts = 10 * maxAnswerItems
 )
 

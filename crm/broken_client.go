@@ -15,7 +15,7 @@ type brokenClient struct {
 }
 
 func (b *brokenClient) fail(call string) error {
-	// Validation errors are joined by line breaks.
+	// The error may join several validation errors with line breaks, and the message must be one line.
 	reason := "the cluster's settings cannot be used: " + strings.ReplaceAll(b.err.Error(), "\n", "; ")
 	return &CallError{Cluster: b.cluster, Call: call, Class: ClassTerminal, Message: reason, NotSent: true}
 }

@@ -25,8 +25,8 @@ type caller struct {
 	// credentials are sent with each call and must not appear in any error.
 	credentials *credentials
 
-	// leaderSlots and otherSlots are semaphores that limit the calls in flight. The leader's dispatcher has its own
-	// semaphore, so that other readers cannot block it. The health probe uses neither.
+	// leaderSlots and otherSlots are semaphores that limit the calls in flight. Calls made as the leader (with a Term
+	// in their Origin) use leaderSlots, so that other callers cannot block them. The health probe uses neither.
 	leaderSlots, otherSlots chan struct{}
 }
 

@@ -27,13 +27,13 @@ type Client interface {
 	Status(ctx context.Context, from Origin, id string) (model.CRMStatus, error)
 	// Record returns the full record of a unit. Like Status, it may fail with ClassNotFound.
 	Record(ctx context.Context, from Origin, id string) (model.DeploymentRecord, error)
-	// Records lists records. With a limit, it returns one page as the CRM sends it. Otherwise it
-	// returns all records that have a usable id, each once. CRMs interpret the filter's strings
+	// Records lists the CRM's records of units. If the filter has a limit, it returns one page as the CRM sends it.
+	// Otherwise it returns all records that have a usable id, each once. Different CRMs interpret the filter's strings
 	// differently. It fails with ClassNotSupported if the CRM cannot list.
 	Records(ctx context.Context, from Origin, filter RecordFilter) ([]model.DeploymentRecord, error)
 	// Delete removes a unit. It succeeds if the unit is already gone.
 	Delete(ctx context.Context, from Origin, id string) error
-	// Topology returns the graph of connections as the CRM sees it. Over HTTP it fails with
+	// Topology returns the CRM's graph of the cluster's components and their connections. Over HTTP it fails with
 	// ClassNotSupported.
 	Topology(ctx context.Context) (model.TopologySnapshot, error)
 }
@@ -62,10 +62,12 @@ type Kubernetes interface {
 	// Watch reports changes to the units' pods and Deployments. It returns when ctx ends, when the client is closed, or
 	// when the watch may have missed a change.
 	Watch(ctx context.Context, to kube.WatchHandlers) error
-	// Inspect reads the platform's pods and returns an inspection, which the caller must close. Afterward, Health
-	// reports what would keep the site from starting while it is offline.
+	// Inspect reads the pods of the OaaS platform in the cluster and returns an inspection, which the caller must
+	// close. Afterward, Health reports anything found that would keep the site's pods from starting while the site is
+	// offline.
 	Inspect(ctx context.Context) (*kube.Inspection, error)
-	// SiteVitals asks a site's agent for its measurements of the site. It works even if the CRM is down.
+	// SiteVitals asks a site's agent for its measurements of the site, such as the free disk space. It works even if
+	// the CRM is down.
 	SiteVitals(ctx context.Context) (kube.Vitals, error)
 	// CacheModules asks a site's agent to download the WebAssembly modules of a unit, and fails with ClassPending until
 	// the agent has them. It then returns the unit with module URLs that point to the agent. For a cluster without an
@@ -76,7 +78,7 @@ type Kubernetes interface {
 	// RequireClaim returns an error if the PersistentVolumeClaim with this name was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// MarkClaim records a volume's layout (its path, collections and partitions) and Origin.Owner on the volume's
-	// claim. A later deploy call checks them; see Origin.CheckClaimLayout.
+	// PersistentVolumeClaim. A later deploy call checks both; see Origin.CheckClaimLayout.
 	MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error
 	// UnitNotes returns the Note of each unit of a class (PACKAGE.CLASS), or of all units if class is "".
 	UnitNotes(ctx context.Context, from Origin, class string) ([]Note, error)
@@ -98,8 +100,8 @@ type Pods interface {
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 	// OpenShard connects to a shard that the data grid has opened. The caller must close it.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error)
-	// DialGuard connects to the guard in the data grid's pod, and returns the guard's report. The caller must close the
-	// connection.
+	// DialGuard connects to the guard, a sidecar in the data grid's pod that protects its volume, and returns the
+	// guard's status report. The caller must close the connection.
 	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 	// LogSources returns the containers of a unit's functions, or of its data grid.
 	LogSources(ctx context.Context, id string, dataGrid bool) ([]kube.LogSource, error)
@@ -111,18 +113,18 @@ type Pods interface {
 	// FunctionsRestarted reports the progress of that restart. Both leave the cluster's name in their result empty.
 	RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error)
 	FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error)
-	// RestartDataGrid replaces the pod of a data grid that has a volume. known is the image that PrepareRestart
-	// returned, or "".
+	// RestartDataGrid replaces the pod of a data grid that has a volume. known is the data grid image that
+	// PrepareRestart returned, or "".
 	RestartDataGrid(ctx context.Context, from Origin, id, known string) error
-	// PrepareRestart reports what RestartDataGrid would change, and makes the data grid's machine pull a new image in
-	// advance.
+	// PrepareRestart reports what RestartDataGrid would change. If the restart needs a new image, it makes the data
+	// grid's machine pull that image in advance. known is the image that an earlier call returned, or "".
 	PrepareRestart(ctx context.Context, id, known string) (model.RestartPlan, error)
 	// UpgradeAgent takes one step of the upgrade of a site's agent.
 	UpgradeAgent(ctx context.Context, image string, dryRun bool) (model.AgentUpgrade, error)
 	// CheckVolume checks whether a unit can get its volume, without changing anything. Use NoVolumeReason to interpret
-	// the error. CheckVolume returns the claim if the claim is bound or has a source.
+	// the error. CheckVolume returns the unit's PersistentVolumeClaim if that is already bound or has a data source.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error)
-	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+	// ClaimsForRestore returns the PersistentVolumeClaims that a restore of a unit's objects would use.
 	ClaimsForRestore(ctx context.Context, id string) (model.RestoreClaims, error)
 	// Restoration returns an object whose methods perform the steps of a restore. They bypass the cluster's concurrency
 	// limit, and return the errors of package kube.
@@ -151,8 +153,8 @@ type DataGrid interface {
 	Close()
 }
 
-// Origin describes on whose behalf a call is made. Reads that don't come from the dispatcher may
-// use the zero value.
+// Origin describes on whose behalf a call is made. The zero value is enough for reads that don't come from the
+// dispatcher, the leader's reconcile loop.
 type Origin struct {
 	// Term is the calling leader's term: the fencing token with which a CRM can reject a deposed
 	// leader. It is 0 if the caller is not a leader.
@@ -170,9 +172,9 @@ type Origin struct {
 	// later leaders, and changes each time the unit becomes desired or undesired again. It may be
 	// empty.
 	IdempotencyKey string
-	// CheckClaimLayout is set if a deploy call brings a deployment to a site whose claim may hold the objects of an
-	// earlier deployment. The call then fails with ClassPending unless the unit's data grid would find all objects in
-	// the layout that MarkClaim has recorded.
+	// CheckClaimLayout is set if a deploy call brings a deployment to a site whose PersistentVolumeClaim may hold the
+	// objects of an earlier deployment. The call then fails with ClassPending unless the new data grid would find all
+	// those objects, judging by the layout that MarkClaim has recorded on the claim.
 	CheckClaimLayout bool
 	// Owner identifies who owns the unit's claim. A deploy call fails with ClassPending if the claim holds the objects
 	// of another project.

@@ -18,9 +18,9 @@ import (
 // Config is this node's cluster configuration: the configured clusters, and the settings for
 // clusters that are added at run time.
 type Config struct {
-	// Clusters are the configured clusters, by the name that deployments use. Their authentication
-	// and TLS settings also apply to a cluster document of the same name, provided that it points
-	// to the same server.
+	// Clusters are the clusters in this node's configuration, by the name that deployments use. Their authentication
+	// and TLS settings also apply to a stored cluster document (model.Cluster) of the same name, provided that it
+	// points to the same server.
 	Clusters map[string]ClusterConfig
 	// Defaults apply where a cluster's document leaves a setting out. Only Timeout, RetryAttempts,
 	// MaxConcurrency, MaxResponseBytes, MinScale, Dialer and Sites are used.
@@ -28,12 +28,12 @@ type Config struct {
 	// DefaultCluster is used if a request names no cluster. If it is empty or does not exist, the
 	// cluster named default is used, or else the first by name.
 	DefaultCluster string
-	// SecretsDir holds a folder NAME for each cluster, with any of the files
-	// token, password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when they are
-	// needed and read again when they change. Empty: none.
+	// SecretsDir holds one folder for each cluster, named after the cluster, with any of the files token, password,
+	// tls.crt, tls.key, ca.crt and kubeconfig. The files are read when they are needed, and again when they change. If
+	// SecretsDir is empty, no such files are used.
 	SecretsDir string
-	// Tokens are bearer tokens from the environment, keyed by the TokenKey of the cluster's name.
-	// They are used only if nothing else is configured.
+	// Tokens are bearer tokens from environment variables, keyed by the TokenKey of the cluster's name. A token is used
+	// only if the cluster has no other credentials.
 	Tokens map[string]Secret
 }
 
@@ -49,8 +49,8 @@ type ClusterConfig struct {
 	Protocol model.ClusterProtocol
 	// Timeout limits one call, from the wait for the concurrency limit to the last byte of the response.
 	Timeout time.Duration
-	// RetryAttempts is the total number of attempts for a read. The dispatcher's calls are sent
-	// once, because the dispatcher retries them itself.
+	// RetryAttempts is the total number of attempts for a read. The calls of the dispatcher, the leader's reconcile
+	// loop, are sent once, because the dispatcher retries them itself.
 	RetryAttempts int
 	// MaxConcurrency limits the dispatcher's calls in flight and, separately, all other calls.
 	MaxConcurrency int
@@ -67,13 +67,14 @@ type ClusterConfig struct {
 	// access. If it names no kubeconfig, the one in SecretsDir is used, or else the credentials of
 	// this node's pod.
 	Kubernetes *KubernetesConfig
-	// FallbackToken is the bearer token to use if Auth and SecretsDir provide none and do not rule
-	// one out.
+	// FallbackToken is the bearer token to use if neither Auth nor SecretsDir provides one. It is ignored unless
+	// Auth.Type is AuthBearer or AuthUnset.
 	FallbackToken Secret
 	// Dialer opens the connections to the CRM and to its Kubernetes. If it is nil, they use the machine's
 	// network.
 	Dialer Dialer
-	// Sites is used instead of Dialer if BaseURL is the URL of a site. If Sites is nil, no agent is connected.
+	// Sites is used instead of Dialer if BaseURL is the URL of a site, which is reached through its agent's tunnel. If
+	// Sites is nil, calls to a site fail as if its agent were not connected.
 	Sites *SiteAccess `json:"-"`
 
 	// The remaining fields are used for placing deployments; see model.Cluster.

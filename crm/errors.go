@@ -26,8 +26,8 @@ const (
 	ClassRetryable Class = "retryable"
 	// ClassTerminal: the CRM refused; the same call will be refused again.
 	ClassTerminal Class = "terminal"
-	// ClassNotSupported: the CRM does not implement the call. For a mandatory call it is equivalent
-	// to ClassTerminal.
+	// ClassNotSupported: the CRM does not implement the call. If every CRM must implement that call (see mandatory),
+	// this is equivalent to ClassTerminal.
 	ClassNotSupported Class = "not_supported"
 	// ClassFenced: the CRM has seen a newer leader than the caller.
 	ClassFenced Class = "fenced"
@@ -86,9 +86,9 @@ const (
 	ReasonNoCRM Reason = "NoCRM"
 	// ReasonNoSlot: this node has too many calls to the cluster in flight.
 	ReasonNoSlot Reason = "NoSlot"
-	// ReasonSpeaksGRPC: the CRM was called over HTTP, and the call had no effect.
+	// ReasonSpeaksGRPC: the CRM speaks gRPC but was called over HTTP, so the call had no effect.
 	ReasonSpeaksGRPC Reason = "SpeaksGRPC"
-	// ReasonNoAccess: the call needs access to the cluster's Kubernetes.
+	// ReasonNoAccess: the call needs access to the cluster's Kubernetes, which this node lacks.
 	ReasonNoAccess Reason = "NoAccess"
 )
 
@@ -119,9 +119,9 @@ func ClassOf(err error) Class {
 	return ClassRetryable
 }
 
-// IsRejection reports whether a CRM rejected the request itself, so that it will reject it again. It
-// returns false if the CRM rejected the caller (credentials can be renewed) or if this node could
-// not send the call. Those failures say nothing about the request, and another node may succeed.
+// IsRejection reports whether a CRM rejected the content of a request, so that it would reject the same request again.
+// It returns false if the CRM rejected the caller's credentials, which can be renewed, or if this node could not send
+// the call. Those failures say nothing about the request, and another node may succeed.
 func IsRejection(err error) bool {
 	var call *CallError
 	if !errors.As(err, &call) || call.NotSent || call.Class != ClassTerminal && call.Class != ClassNotSupported {
@@ -202,7 +202,7 @@ func (e *CallError) describeTransport(err error) {
 	case dialed:
 		e.Reason, e.Message = ReasonNotListening, cannotConnect
 	case isAlert(err):
-		// An alert aborts the handshake, so the peer has not read our call.
+		// A TLS alert aborts the handshake, so the peer has not read our call.
 		e.Message = "TLS connection was refused (" + strings.TrimPrefix(op.Err.Error(), "tls: ") + ")"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, http.ErrSchemeMismatch):
 		e.Message = "server does not speak TLS"

@@ -17,15 +17,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Fleet holds a client for every cluster. Sync updates it from the clusters' documents. All other
-// methods only read and never block, even while Sync runs. If a cluster's kubeconfig appears or
-// changes, the first caller that requests its client recreates it.
+// Fleet holds a client for every cluster. Sync updates the clients from the stored cluster documents (model.Cluster).
+// All other methods only read and never block, even while Sync runs. If a cluster's kubeconfig appears or changes, the
+// next call of Client for that cluster recreates the client.
 type Fleet struct {
 	cfg    Config
 	set    *metrics.Set
 	logger *slog.Logger
 
-	// members is replaced as a whole.
+	// members holds the clients by cluster name. The map is never modified, only replaced as a whole.
 	members atomic.Pointer[map[string]*member]
 
 	// calls counts the calls of all clients, including clients that have been replaced or removed.
@@ -37,8 +37,8 @@ type Fleet struct {
 
 // member is one cluster's client and the settings that it was created from.
 type member struct {
-	// version is the document's version, or 0 if it has none. If it is unchanged, the document
-	// needs no further check.
+	// version is the resource version of the cluster's document, or 0 if it has none. While that version is unchanged,
+	// Sync does not compare the settings again.
 	version uint64
 	cfg     ClusterConfig
 	client  closingClient
@@ -60,7 +60,8 @@ func (m *member) outdated() bool {
 type closingClient interface {
 	Client
 	Close()
-	// countInto makes the client count each of its calls in total. It must be called before the client is used.
+	// countInto makes the client add each of its calls to the counter total. It must be called before the client is
+	// used.
 	countInto(total *atomic.Uint64)
 }
 
@@ -235,7 +236,8 @@ func (c Config) resolve(cluster model.Cluster) (ClusterConfig, error) {
 		cfg.useLocal(local)
 	}
 	if elsewhere {
-		// Secrets in files and in the environment also belong only to the configured server.
+		// The document points to another server than this node's configuration does. So the secrets from files and
+		// environment variables, which belong to the configured server, are not used.
 		return cfg, cfg.Validate()
 	}
 	if c.SecretsDir != "" {

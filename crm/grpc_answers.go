@@ -35,7 +35,8 @@ func healthFromProto(answer *crmpb.CrmEnvHealth, cluster string, now time.Time) 
 	return health
 }
 
-// servingFromProto derives a cluster's health from a plain health check, if nothing else is known.
+// servingFromProto derives a cluster's health from the plain gRPC health check. It is the fallback for a CRM that
+// cannot report its cluster's health.
 func servingFromProto(answer *crmpb.HealthCheckResponse, cluster string, now time.Time) model.ClusterHealth {
 	health := model.ClusterHealth{ClusterName: cluster, Status: model.ClusterUnknown, LastSeen: now.UTC()}
 	switch answer.GetStatus() {
@@ -48,8 +49,8 @@ func servingFromProto(answer *crmpb.HealthCheckResponse, cluster string, now tim
 	return health
 }
 
-// timeFromProto converts a timestamp. If the timestamp is nil or outside the years 1 to 9999, the range of RFC 3339, it
-// returns the fallback argument otherwise.
+// timeFromProto converts a timestamp. It returns its second argument if the timestamp is nil, or outside the years 1 to
+// 9999, the range of RFC 3339.
 func timeFromProto(at *crmpb.Timestamp, otherwise time.Time) time.Time {
 	const first, last = -62135596800, 253402300799
 	if at == nil || at.GetSeconds() < first || at.GetSeconds() > last || at.GetNanos() < 0 || at.GetNanos() > 999_999_999 {
@@ -129,7 +130,7 @@ func complianceFromProto(item *crmpb.NfrCompliance) *model.NFRCompliance {
 	}
 }
 
-// referencesFromProto never returns nil, because clients expect a list.
+// referencesFromProto converts resource references. It never returns nil, because API clients expect a JSON list.
 func referencesFromProto(items []*crmpb.ResourceReference) []model.ResourceReference {
 	references := make([]model.ResourceReference, 0, len(items))
 	for _, item := range items {

@@ -16,9 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GRPCClient implements the gRPC contract of the platform's CRMs. The first call opens its
-// connection, which closes after a long idle time; the library's goroutines then exit. Close the
-// client when it is no longer needed.
+// GRPCClient is the Client for the OaaS platform's own CRMs, which speak gRPC. The first call opens the connection.
+// After a long idle time the connection closes, and gRPC's goroutines exit. Close the client when it is no longer
+// needed.
 type GRPCClient struct {
 	caller
 	cfg  ClusterConfig
@@ -47,11 +47,11 @@ func NewGRPCClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*G
 	}, nil
 }
 
-// Close releases the connection. Calls in flight continue. Later calls fail and can be retried with
-// the replacement client.
+// Close releases the connection. Calls in flight continue. Later calls fail with ClassRetryable, so that they can be
+// retried with a client that replaces this one.
 func (c *GRPCClient) Close() { c.pool.close() }
 
-// A method is one call of the service, ready to run on a connection.
+// A method is one call of a gRPC service method, ready to run on a connection.
 type method func(ctx context.Context, conn grpc.ClientConnInterface, options ...grpc.CallOption) error
 
 // unary binds a service method to its request and to the destination of its response.
@@ -163,9 +163,8 @@ func (c *GRPCClient) Deploy(ctx context.Context, from Origin, unit model.Deploym
 	return model.CRMResponse{ID: answer.GetDeploymentId(), Status: "accepted", Message: printablePointer(answer.Message)}, nil
 }
 
-// maxClassName limits the length of PACKAGE.CLASS. The platform labels the data grid with it, and
-// this is the maximum length of a Kubernetes label. A class with a longer name would run without a
-// data grid.
+// maxClassName limits the length of PACKAGE.CLASS to that of a Kubernetes label value, because the CRM labels the data
+// grid with that name. A class with a longer name would run without a data grid.
 const maxClassName = 63
 
 // checkClass refuses units that the platform would run without a data grid.

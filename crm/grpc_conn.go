@@ -19,10 +19,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
-// grpcPool holds the connection to one CRM. The connection is replaced when the TLS material
-// changes, and when a call finds it in backoff after a failed connection attempt. The circuit
-// breaker decides when a cluster is called, and a call that it lets through must see the cluster's
-// current state.
+// grpcPool holds the connection to one CRM. The connection is replaced when the TLS certificates or keys change. It is
+// also replaced when a call finds it in gRPC's backoff after a failed connection attempt. Our own circuit breaker
+// (package health) decides when a cluster is called, so a call that it allows must really try to connect.
 type grpcPool struct {
 	cfg    ClusterConfig
 	target string
@@ -68,8 +67,8 @@ func (p *grpcPool) acquire() (conn *grpcConn, release func(), err error) {
 	return conn, func() { p.release(conn) }, nil
 }
 
-// take returns the connection with its user count incremented, and a previous connection that can
-// now be closed. The caller holds mu; creating a connection does not dial.
+// take returns the connection to use, with its user count incremented. idle is a replaced connection that the caller
+// must close, or nil. The caller holds mu, which is safe because creating a connection does not dial.
 func (p *grpcPool) take(state *secretfile.TLSState) (conn, idle *grpcConn, err error) {
 	if p.closed {
 		return nil, nil, errClientClosed
@@ -229,8 +228,8 @@ func (n *errorRecordingCredentials) Info() grpccredentials.ProtocolInfo {
 	return info
 }
 
-// alertRecordingConn keeps the alert with which a server rejects us. With TLS 1.3, the alert about a client
-// certificate arrives after the client has finished its handshake.
+// alertRecordingConn records the TLS alert with which a server rejects the connection. With TLS 1.3, the alert about a
+// client certificate arrives only in a Read, after the client has finished its handshake.
 type alertRecordingConn struct {
 	net.Conn
 	note func(error)

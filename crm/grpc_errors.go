@@ -114,8 +114,8 @@ func (c *GRPCClient) classifyCode(call string, st *status.Status) (Class, int) {
 	return class, meaning.status
 }
 
-// localReason describes the library's errors about responses that it cannot accept. It returns ""
-// for all other errors.
+// localReason returns a message if st is the gRPC library's own error about a response that is too large or malformed.
+// It returns "" for all other errors.
 func localReason(st *status.Status, limit int64) string {
 	switch {
 	case st.Code() == codes.ResourceExhausted && strings.HasPrefix(st.Message(), "grpc: received message larger than max"):
@@ -126,9 +126,9 @@ func localReason(st *status.Status, limit int64) string {
 	return ""
 }
 
-// reasonNoGRPC is the message for a connection that was established but never became usable. Besides the causes that it
-// names, the server may have rejected our client certificate: under TLS 1.3, it may close the connection so fast that
-// its alert is lost.
+// reasonNoGRPC is the message for a connection that was established but never became usable. The message does not name
+// one more possible cause: the server may have rejected our client certificate. Under TLS 1.3, it may then close the
+// connection so fast that its TLS alert is lost.
 const reasonNoGRPC = "server closed the connection, or does not speak gRPC"
 
 // connectionError returns the error for a call that got no response from the CRM.
@@ -154,8 +154,8 @@ func (c *GRPCClient) connectionError(call string, st *status.Status, answer *grp
 	return failed
 }
 
-// foreignStatus returns the HTTP status of a non-gRPC response from a proxy in front of the CRM, or
-// 0. The library provides it only as text, along with a code that a CRM could also have sent.
+// foreignStatus returns the HTTP status of a non-gRPC response from a proxy in front of the CRM, or 0. It parses the
+// error text, because the gRPC library maps that status to a gRPC code that a CRM could also have sent.
 func foreignStatus(st *status.Status) (code int) {
 	after, found := strings.CutPrefix(st.Message(), "unexpected HTTP status code received from server: ")
 	if !found {

@@ -14,7 +14,7 @@ var (
 	_ MetricsClient = (*platformClient)(nil)
 )
 
-// UnitMetrics implements Measurer. It combines the metrics of all instances of a unit.
+// UnitMetrics implements MetricsClient. It combines the metrics of all instances of a unit.
 func (c *GRPCClient) UnitMetrics(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error) {
 	figures, seen := map[string]model.RuntimeMetrics{}, map[string]bool{}
 	for offset := 0; len(seen) < maxRecords; {
@@ -45,7 +45,7 @@ func (c *GRPCClient) UnitMetrics(ctx context.Context, from Origin) (map[string]m
 	return figures, nil
 }
 
-// UnitMetrics implements Measurer.
+// UnitMetrics implements MetricsClient.
 func (c *platformClient) UnitMetrics(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error) {
 	if measurer, ok := c.closingClient.(MetricsClient); ok {
 		return measurer.UnitMetrics(ctx, from)

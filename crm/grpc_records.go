@@ -58,9 +58,9 @@ func (c *GRPCClient) summaries(ctx context.Context, from Origin, page RecordFilt
 	return answer.GetItems(), err
 }
 
-// anyRecord finds the record of a unit that the CRM has just reported, by id or else in the list.
-// It returns nil if the CRM provides no record, also if the call is unsupported or forbidden. It
-// returns only temporary errors.
+// anyRecord fetches the record of a unit whose status the CRM has just reported. It asks by id and, if the CRM refuses
+// that, searches the list of all records. It returns nil without an error if the CRM provides no record, even if the
+// calls are unsupported or forbidden. It returns only temporary errors.
 func (c *GRPCClient) anyRecord(ctx context.Context, from Origin, id string) (*crmpb.ClassRuntimeSummary, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout) // one timeout for all calls together
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Names of conditions and phases, as HTTP clients and CRMs spell them.
+// These are the names of a unit's conditions and phases, as they are spelled in our HTTP API and by HTTP CRMs.
 const (
 	conditionPending   = "Pending"
 	conditionDeploying = "Deploying"

@@ -121,8 +121,9 @@ func odgmToProto(odgm *model.UnitODGM) *crmpb.OdgmConfig {
 	return out
 }
 
-// assignedReplicas returns how many replicas of a partition are assigned, or 0. A data grid that is
-// given a different number drops the assignment and then lists objects twice.
+// assignedReplicas returns how many replicas each partition has in the unit's shard assignment, or 0 if there is no
+// assignment. The replica count must equal this number: otherwise the data grid ignores the assignment, and then lists
+// objects twice.
 func assignedReplicas(odgm *model.UnitODGM) uint32 {
 	for _, partitions := range odgm.CollectionAssignments {
 		if len(partitions) > 0 {

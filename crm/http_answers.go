@@ -70,7 +70,7 @@ func answered(status int) string {
 	return strings.TrimSpace(fmt.Sprintf("answered %d %s", status, http.StatusText(status)))
 }
 
-// refusalBody is the body of a CRM's error response: {"error": TEXT}. Our own CRMs add a code.
+// refusalBody is the parsed body of a CRM's error response: {"error": TEXT}. Some CRMs also send the field "code".
 type refusalBody struct {
 	// text is the message. It is empty if the body is not such an object.
 	text, code string
@@ -106,9 +106,9 @@ func readRefusal(body []byte) (said refusalBody) {
 	return said
 }
 
-// gone reports whether the body of a 404 or 410 means that the unit does not exist. That requires
-// an explicit code, or a body that has none of the signs of a framework's response to an unknown
-// path.
+// gone reports whether the body of a 404 or 410 means that the unit does not exist, and not that the URL path is
+// unknown. The body must have the field "error", and either a code that means "not found", or no code and none of the
+// extra fields that web frameworks add.
 func (b refusalBody) gone() bool {
 	switch strings.ToLower(b.code) {
 	case "":
@@ -156,9 +156,9 @@ func classify(call string, status int, said refusalBody) Class {
 	return ClassTerminal
 }
 
-// classifyMissing returns the class of a 404 or 410. A CRM that cannot list returns its router's
-// generic 404, which looks like a proxy's. The fallback, fetching units one by one, is harmless in
-// both cases.
+// classifyMissing returns the class of a 404 or 410. A CRM that cannot list units answers a listing with its router's
+// generic 404, which looks like a proxy's 404. Both count as ClassNotSupported, because the caller then only fetches
+// the units one by one, which is harmless.
 func classifyMissing(call string, said refusalBody) Class {
 	class := missing(call)
 	switch {

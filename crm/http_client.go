@@ -27,13 +27,13 @@ type HTTPClient struct {
 	caller
 	cfg  ClusterConfig
 	base string
-	// trust is nil for http://.
+	// trust supplies the current TLS configuration. It is nil for http://.
 	trust   *secretfile.TLS
 	session atomic.Pointer[httpSession]
 }
 
-// httpSession holds the connections that use one version of the TLS material. When the material
-// changes, a new session starts, and the old one ends after its last call.
+// httpSession holds the connections that use one version of the TLS certificates and keys. When those change, a new
+// session starts, and the old one ends after its last call.
 type httpSession struct {
 	tls       *secretfile.TLSState
 	transport *http.Transport
@@ -179,8 +179,8 @@ func (f RecordFilter) query() url.Values {
 	return query
 }
 
-// unitPath appends an id to a path. Ids may come from a CRM, so they are not
-// trusted to be one segment.
+// unitPath appends a unit's id to a URL path. An id may come from a CRM, so it is validated and escaped to form exactly
+// one path segment.
 func (c *HTTPClient) unitPath(call, prefix, id string) (string, error) {
 	if !usableID(id) {
 		return "", c.notSent(call, ClassTerminal, reasonBadID, nil)
@@ -266,7 +266,7 @@ func (c *HTTPClient) newSession(state *secretfile.TLSState) *httpSession {
 	}
 	session.client = &http.Client{
 		Transport: session.transport,
-		// With redirects, a CRM could point us at any address that we can reach.
+		// Never follow redirects, because a CRM could use them to make this node call any address that it can reach.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return session
@@ -292,9 +292,9 @@ func (c *HTTPClient) newRequest(ctx context.Context, req *request) (*http.Reques
 		headers.Set("Content-Type", "application/json")
 	}
 	for _, h := range req.from.headers() {
-		// Bypass Header.Set, so that the name stays in lower case. If net/http sees the canonical Idempotency-Key, it
-		// resends the request when a connection breaks. Only the dispatcher may decide to resend, because it must know
-		// that the first request may still arrive.
+		// Bypass Header.Set, so that the name stays in lower case. If net/http sees the canonical spelling
+		// Idempotency-Key, it silently resends the request when a connection breaks. Only the dispatcher (the leader's
+		// reconcile loop) may resend, because it must know that the first request may still arrive.
 		headers[h.name] = []string{h.value}
 	}
 	if authorization != "" {

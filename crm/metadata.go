@@ -24,8 +24,8 @@ const (
 // userAgent identifies this program to CRMs.
 const userAgent = "oprc-pm"
 
-// headers returns the headers that describe a call's origin. It omits values from our clients that
-// are invalid in a header, so that they cannot make the call fail.
+// headers returns the headers that describe a call's origin. Some values come from users of our API. Any that is
+// invalid in a header is omitted, so that it cannot make the call fail.
 func (o Origin) headers() []header {
 	var headers []header
 	add := func(name, value string) {
@@ -46,8 +46,8 @@ func (o Origin) headers() []header {
 	return headers
 }
 
-// withCRMTerm adds the CRM's highest term to a stale-term error. The CRM returns that term in the
-// same header that terms are sent in. A value that is not a number is ignored.
+// withCRMTerm completes an error with which a CRM refused our leader term as stale (ClassFenced). told is the value of
+// headerTerm in the response: the highest term that the CRM has seen. A value that is not a number is ignored.
 func withCRMTerm(err error, told string) error {
 	if refused, ok := errors.AsType[*CallError](err); ok && refused.Class == ClassFenced {
 		refused.Term, _ = strconv.ParseUint(told, 10, 64)

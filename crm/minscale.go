@@ -2,9 +2,9 @@ package crm
 
 import "github.com/oprc/oprc-pm/model"
 
-// withMinScale applies Config.MinScale to functions that set no min_scale, capped at their
-// max_scale. This happens when sending, not when planning: unit ids are derived from the plan, so
-// changing the setting would replace all units. The argument is not modified.
+// withMinScale applies least, the setting ClusterConfig.MinScale, to functions that set no min_scale, capped at their
+// max_scale. This happens when a unit is sent, not when it is planned: unit ids are derived from the plan, so changing
+// the setting would otherwise replace all units. The argument is not modified.
 func withMinScale(functions []model.FunctionDeploymentSpec, least uint32) []model.FunctionDeploymentSpec {
 	if least == 0 {
 		return functions

@@ -16,25 +16,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// platformClient is the client for a platform CRM whose Kubernetes is also accessible. The CRM
-// creates and deletes units. For anything that the CRM cannot do or does not report, the client
+// platformClient is the client for the OaaS platform's own CRM if this node also has access to that cluster's
+// Kubernetes API. The CRM creates and deletes units. For anything that the CRM cannot do or does not report, the client
 // uses the CRM's namespace directly.
 type platformClient struct {
 	closingClient
 	caller
 	namespace *kube.Namespace
 	minScale  uint32
-	// site is nil if the cluster is connected directly.
+	// site is the tunnel to the cluster's agent. It is nil if the cluster is connected directly.
 	site  *tunnel.Site
 	sites *SiteAccess
 	// access checks our Kubernetes permissions on each health probe until all of them have been confirmed. If a
 	// permission is revoked later, the call that needs it reports that.
 	access accessCheck
-	// open is a context that Close cancels. unwatched means that Kubernetes has denied permission for the last watch.
+	// open is a context that Close cancels. unwatched means that the last attempt to watch the namespace failed for
+	// lack of a Kubernetes permission.
 	open      context.Context
 	close     context.CancelFunc
 	unwatched atomic.Bool
-	// offline says whether the site could start while offline, as the last inspection found. It may be nil.
+	// offline says whether the site's pods could start while the site is offline, as the last call of Inspect found. It
+	// may be nil.
 	offline atomic.Pointer[model.OfflineStart]
 }
 
@@ -133,8 +135,8 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 	})
 }
 
-// Delete removes a unit, and succeeds only once its pods are gone. Its data grid keeps serving for
-// half a minute, and anything written to it in that time would be lost.
+// Delete removes a unit, and succeeds only once its pods are gone. It waits because a deleted data grid can keep
+// serving for half a minute, and anything written to it in that time would be lost.
 func (c *platformClient) Delete(ctx context.Context, from Origin, id string) error {
 	err := c.untilGone(ctx, from, id, c.namespace.StopGrid, "its data grid is stopping")
 	if err == nil {

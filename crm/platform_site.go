@@ -19,7 +19,8 @@ type SiteAccess struct {
 	// StoredModuleID returns the module's id if url points to a WebAssembly module that this control plane stores, and
 	// "" for any other URL.
 	StoredModuleID func(url string) string
-	// AgentImage returns the setting agents.image. The guards of a cluster without an agent run that image.
+	// AgentImage returns the setting agents.image. In a cluster without an agent, that image is used for the guards,
+	// the sidecars in the data grids' pods.
 	AgentImage func() string
 }
 

@@ -17,8 +17,8 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.
 	busy := f.Pods.Knative
 	if grid := f.Pods.Grid; err == nil && grid.Guard.Runs {
 		busy = busy || c.site == nil // only an agent tells of a change in a guard's report
-		// A guard that does not answer is not a failure of the unit or of its cluster. The next poll asks the guard
-		// again.
+		// The guard is a sidecar in the data grid's pod that reports on the volume. If it does not answer, that is not
+		// a failure of the unit or of its cluster. The next poll asks the guard again.
 		if report, err := c.namespace.AskGuard(ctx, grid.Pod); err == nil {
 			f.Guard, f.VolumeID = &report.Disk, report.VolumeID
 		} else {

@@ -35,9 +35,9 @@ func (c *platformClient) checkVolume(ctx context.Context, unit *model.Deployment
 	return claim, err
 }
 
-// checkClaim reads the claim of a new unit's volume v, which may be nil, and checks the claim's owner and, with
-// Origin.CheckClaimLayout, its layout. It is the first step of a deploy call, so a unit that must wait downloads no
-// module and creates nothing in Kubernetes.
+// checkClaim reads the PersistentVolumeClaim for v, the volume of a new unit; v may be nil. It checks the claim's owner
+// and, with Origin.CheckClaimLayout, whether the new data grid would find the objects already stored there. It is the
+// first step of a deploy call, so a unit that fails these checks downloads no module and creates nothing in Kubernetes.
 func (c *platformClient) checkClaim(ctx context.Context, from Origin, v *model.UnitVolume) (found kube.FoundClaim, _ error) {
 	if v == nil {
 		return found, nil
@@ -52,7 +52,8 @@ func (c *platformClient) checkClaim(ctx context.Context, from Origin, v *model.U
 	return found, err
 }
 
-// prepareOnVolume creates the claim of a new unit, and the Deployments that need its secrets or mount the claim.
+// prepareOnVolume creates the PersistentVolumeClaim of a new unit, and the Kubernetes Deployments that use the unit's
+// secrets or mount the claim.
 func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) error {
 	if err := c.prepareSecrets(ctx, unit); err != nil {
 		return err
@@ -60,8 +61,8 @@ func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.Deploy
 	if _, err := c.checkVolume(ctx, unit, found); err != nil {
 		return err
 	}
-	// Ignore a refusal to resize the claim here. VerifyGrid later detects that the claim differs from the request, and
-	// the resulting change call reports the reason.
+	// If the claim cannot be resized, ignore that here. A later status call (the step unitphase.VerifyGrid) detects
+	// that the claim differs from the request. That leads to a call of Change, which reports the reason.
 	claim, _, err := c.fitClaim(ctx, unit, found)
 	if err != nil {
 		return err

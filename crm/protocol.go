@@ -27,9 +27,9 @@ func isGRPC(header http.Header) bool {
 // errHTTP2 aborts connections whose peer speaks HTTP/2 where HTTP/1.1 is expected.
 var errHTTP2 = errors.New("the answer begins with the settings of HTTP/2")
 
-// dialHTTP returns a dialer whose connections detect a peer that speaks HTTP/2 unasked. The
-// settings frame may arrive before or after the request is sent, and the library reports the two
-// cases with different, untyped errors.
+// dialHTTP returns a dialer whose connections detect a peer that speaks HTTP/2 unasked. The check is in the connection
+// because the peer's settings frame may arrive before or after the request is sent, and net/http reports the two cases
+// with different, untyped errors.
 func dialHTTP(dialer Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, addr)
@@ -47,7 +47,8 @@ type http2DetectingConn struct {
 	begun bool
 }
 
-// Read is called by one goroutine at a time, from the library or from the TLS layer on top.
+// Read implements net.Conn. It needs no lock, because net/http, or the TLS layer on top of this connection, calls it
+// from one goroutine at a time.
 func (c *http2DetectingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 && !c.begun {

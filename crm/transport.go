@@ -29,18 +29,19 @@ func newDialer(cfg ClusterConfig) Dialer {
 // connectTimeout limits the time to establish a usable connection.
 func connectTimeout(cfg ClusterConfig) time.Duration { return min(cfg.Timeout, 5*time.Second) }
 
-// newTransport creates a separate transport for one cluster, so that a hanging cluster cannot
-// exhaust the connections of the others.
+// newTransport creates a separate transport for one cluster, so that a hanging cluster cannot exhaust the connections
+// of the others.
 //
-// It deliberately ignores the environment's proxy settings: a variable that someone set for a
-// package manager must not reroute a control plane.
+// It deliberately ignores the environment's proxy settings: a variable that someone set for a tool such as apt must not
+// reroute the control plane's calls.
 func newTransport(cfg ClusterConfig, tlsConfig *tls.Config) *http.Transport {
 	return &http.Transport{
 		DialContext:         dialHTTP(newDialer(cfg)),
 		TLSClientConfig:     tlsConfig,
 		TLSHandshakeTimeout: connectTimeout(cfg),
 		ForceAttemptHTTP2:   true,
-		// Allow MaxConcurrency connections for the dispatcher, as many for other callers, and one for the health probe.
+		// Allow MaxConcurrency connections for the leader's reconcile loop, as many for other callers, and one for the
+		// health probe.
 		MaxConnsPerHost:        2*cfg.MaxConcurrency + 1,
 		MaxIdleConnsPerHost:    cfg.MaxConcurrency,
 		MaxIdleConns:           cfg.MaxConcurrency,

@@ -9,8 +9,9 @@ import (
 )
 
 // chunkedLimits remembers the size limit of each request body that arrives in chunks. When such a body exceeds its
-// limit, fasthttp erases the request before it reports the error, so the route is no longer known. The address of the
-// header is all that headerReceived and the error handler have in common.
+// limit, fasthttp erases the request before it calls the error handler, so the route and its limit are no longer known.
+// The limits are keyed by the memory address of the request's header, because headerReceived and the error handler have
+// nothing else in common.
 type chunkedLimits struct {
 	// byHeader maps a weak.Pointer to a request header to that request's limit. fasthttp reuses headers, and does not
 	// say when it is done with one, so an entry lasts until its header is garbage collected.

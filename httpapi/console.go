@@ -26,7 +26,7 @@ var openAPI []byte
 
 const contentHTML = "text/html; charset=utf-8"
 
-// webPage is a page with the policy that a browser enforces on it.
+// webPage is an HTML page, with the Content-Security-Policy that browsers enforce on it.
 type webPage struct {
 	body, compressed []byte
 	// tag is the page's ETag, so that a browser with a current copy need not download it again.
@@ -44,8 +44,8 @@ var (
 	})
 )
 
-// newWebPage sets a policy that allows only the page's own inline script and style, by their
-// hashes, and connections to its own origin.
+// newWebPage builds a webPage from its HTML. The policy allows only the page's own inline script and style, by their
+// hashes, and connections to the page's own origin.
 func newWebPage(body []byte) webPage {
 	var compressed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression)
@@ -65,7 +65,8 @@ func newWebPage(body []byte) webPage {
 	}, "; ")}
 }
 
-// hashSource is the CSP source of the only inline element of that name.
+// hashSource returns the Content-Security-Policy source, a hash, that allows the page's only inline element with the
+// given tag name.
 func hashSource(body []byte, element string) string {
 	_, rest, found := bytes.Cut(body, []byte("<"+element+">"))
 	content, _, closed := bytes.Cut(rest, []byte("</"+element+">"))

@@ -74,9 +74,10 @@ func (p *originPolicy) checkOrigin(rq web.Request) error {
 	return p.checkPage(rq, string(from), string(site))
 }
 
-// checkPage decides from Origin and Sec-Fetch-Site. In Sec-Fetch-Site the browser itself states
-// whether the page and the request have the same origin, however proxies rewrite the address.
-// Browsers send it only over HTTPS and to localhost; without it, the addresses are compared.
+// checkPage decides whether a page may write, from the headers Origin (from) and Sec-Fetch-Site (site). In
+// Sec-Fetch-Site the browser itself states whether the page and the request have the same origin, even if proxies
+// rewrite the address. Browsers send that header only over HTTPS and to localhost. Without it, Origin is compared with
+// the address to which the request was sent.
 func (p *originPolicy) checkPage(rq web.Request, from, site string) error {
 	if site == "same-origin" || site == "none" {
 		return nil
@@ -117,8 +118,8 @@ const (
 	corsMaxAgeSeconds = "86400"
 	corsAllowMethods  = "GET, HEAD, POST, PUT, DELETE, OPTIONS"
 	corsReadMethods   = "GET, HEAD, OPTIONS"
-	// corsAllowHeaders lists each header, because * does not cover Authorization, and would cover
-	// the forwarding headers that WasSentTo relies on.
+	// corsAllowHeaders lists each header instead of using *. The wildcard does not cover Authorization. It would also
+	// let a page forge the forwarding headers of proxies, which web.Request.WasSentTo relies on.
 	corsAllowHeaders = "Authorization, Content-Type, If-Match, If-None-Match, Idempotency-Key, X-Request-Id"
 )
 

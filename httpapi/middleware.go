@@ -110,8 +110,8 @@ func (s *Server) setCommonHeaders(ctx *fasthttp.RequestCtx) {
 	s.setAllowedOrigin(ctx)
 }
 
-// fillRequestID generates a random id from letters only. An error body quotes the id, and must not
-// contain digits that clients mistake for a status (see web.AppendError).
+// fillRequestID generates a random id without digits. An error body quotes the id, and must not contain digits that
+// clients mistake for an HTTP status (see web.AppendError).
 func fillRequestID(id *[generatedIDBytes]byte) {
 	var bits uint64
 	for i := range id {

@@ -15,8 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// modulePort is a separate port that serves only the download of WebAssembly modules. It exists for data grids, which
-// trust no private certificate authority. Its connections are counted apart from those of the API.
+// modulePort is a separate port that serves only the download of WebAssembly modules. It exists because data grids
+// trust no private certificate authority, and so may be unable to use the API's HTTPS port. Its connections are counted
+// apart from those of the API.
 type modulePort struct {
 	http  *fasthttp.Server
 	conns conns.Table

@@ -18,8 +18,9 @@ var (
 )
 
 // narrowings lists, by route name, the writes that must refuse such a parameter unless they support it. If they ignored
-// the parameter, they would act on more than the caller means, or on something else. Other writes only warn about it:
-// their path or their body says all that they act on, and programs may send the same parameters with each request.
+// the parameter, they would act on more than the caller means, or on something else. Other writes only warn about such
+// a parameter, because their path or their body already names all that they act on, and because programs may send the
+// same parameters with each request.
 var narrowings = map[string]web.FilterParameters{
 	"deletePackage":       {Plausible: slices.Concat(toClusters, []string{"deployment"})},
 	"deleteDeployment":    {Plausible: toClusters, Supported: []string{"cluster", "env"}},

@@ -33,9 +33,9 @@ const (
 	probeConns = 256
 	// probeTimeout is the timeout for reading a request and writing a response.
 	probeTimeout = 10 * time.Second
-	// probeIdle is longer than the usual scrape interval.
+	// probeIdle is how long an idle connection stays open. It is longer than the usual scrape interval.
 	probeIdle = 3 * time.Minute
-	// probeRequestBytes is more than a request without a body needs.
+	// probeRequestBytes limits the size of a request. It is more than a request without a body needs.
 	probeRequestBytes = 8 << 10
 )
 

@@ -85,7 +85,8 @@ func fleetRoutes() []route {
 		{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", fleet.RollbackDeployment, access.Deployments, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", fleet.PauseDeployment, access.Deployments, access.Write, access.ScopeOne, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", fleet.ResumeDeployment, access.Deployments, access.Write, access.ScopeOne, web.ForTenants},
-		// The windows belong to the clusters, so this route needs the right to change clusters.
+		// This route lets a rollout ignore the maintenance windows of clusters. The windows are settings of the
+		// clusters, so the route needs the right to change clusters.
 		{post, "/api/v1/deployments/{key}/lift-windows", "liftWindows", by("key", fleet.IgnoreWindows), access.Clusters, access.Write, access.ScopeOne, 0},
 		{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", fleet.AllowObjectLoss, access.Deployments, access.Write, access.ScopeOne, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/restart", "restartDeployment", fleet.Restart, access.Deployments, access.Write, access.ScopeOne, web.ForTenants},

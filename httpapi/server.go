@@ -204,8 +204,8 @@ func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	}
 }
 
-// libraryLogger passes fasthttp's log output to slog. It concerns failures of single connections,
-// which are of no interest to an operator.
+// libraryLogger passes fasthttp's log output to slog at the debug level. That output is about failures of single
+// connections, which are of no interest to an operator.
 type libraryLogger struct{ logger *slog.Logger }
 
 func (l *libraryLogger) Printf(format string, args ...any) {

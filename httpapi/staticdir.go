@@ -29,8 +29,8 @@ const (
 	maxTagged = 16 << 20
 )
 
-// hasPages reports whether there are pages other than the console. If the configured directory has
-// none, the console stays in place.
+// hasPages reports whether dir has an index.html to serve instead of the built-in console. If it has none, the console
+// stays at /.
 func hasPages(dir string) bool {
 	if dir == "" {
 		return false
@@ -132,7 +132,7 @@ func answerPageFile(rq web.Request, file *os.File, status int) error {
 	return nil
 }
 
-// pageTypes lists the content types that are unknown on a system without a MIME table.
+// pageTypes lists the content types that package mime does not know on a system without a MIME table.
 var pageTypes = map[string]string{
 	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": web.ContentTypeJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
 }

@@ -15,10 +15,10 @@ import (
 // fasthttp reads a whole body into memory before it calls a handler, and can stream only for all routes or for none. So
 // the server tells fasthttp that the upload of a module or of objects has no body, and hijacks the connection. The
 // request then passes the usual middleware, its handler reads the body from the connection, and the connection is
-// closed. Nothing is stored for a caller who is refused.
+// closed. So if the middleware refuses a caller, the body is never stored.
 
-// headerUpload carries the length of an upload from detachUpload to withUploads, and whether its
-// client waits for 100 Continue. detachUpload replaces whatever a client sends in it.
+// headerUpload is an internal header that detachUpload sets and withUploads reads. It carries the length of an upload,
+// and whether the client waits for 100 Continue. If a client sends this header itself, detachUpload replaces it.
 const headerUpload = "X-Oprc-Upload"
 
 // isUpload reports whether a request uploads a module, or imports or publishes objects.
@@ -80,7 +80,8 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 // Kubernetes API server.
 const maxKubernetesBytes = 3 << 20
 
-// limitsOf sets separate body limits for backups, and for requests to the gateway and to Kubernetes.
+// limitsOf returns the limits for reading a request's body. Restores of a backup, and requests that are passed on to
+// the gateway or to Kubernetes, have limits of their own.
 func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
 	path = s.node.PathWithoutPrefix(path)

@@ -28,7 +28,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is the part of storage.Store that the components use.
+// Store is the part of storage.Store that the components of a Control use.
 type Store = storage.WatchingStore
 
 // Fleet gives access to the CRMs of all clusters, like crm.Fleet.
@@ -40,7 +40,7 @@ type Fleet interface {
 	Sync(clusters []model.Cluster) error
 }
 
-// Config holds the settings of the components.
+// Config holds the settings of a Control and its components.
 type Config struct {
 	// LocalClusters are the clusters in this node's configuration. The node registers them when it becomes the leader.
 	LocalClusters []model.Cluster
@@ -77,20 +77,23 @@ type Deps struct {
 	Inventory *inventory.Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	// AllUpgraded returns an error that names the nodes that still run the previous release of oprc-pm, if there are
+	// any. The function is nil if the control plane has no other nodes.
 	AllUpgraded func() error
 	// MissingModule returns an error if one of the URLs points to a WebAssembly module that this control plane should
-	// store, but that no node has. It may be nil.
+	// store, but that no node has. The function may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups returns the state of a deployment's scheduled backups. It is passed on to dispatch.Deps.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
-	// BackupDestinationProblem returns why default backups cannot begin, or "". It is passed on to dispatch.Deps.
+	// BackupDestinationProblem returns why the backups that deployments get by default cannot begin, or "". It is
+	// passed on to dispatch.Deps.
 	BackupDestinationProblem func() string
 	// BackupFailures returns why a deployment's last scheduled backup failed, by cluster. It is passed on to
 	// dispatch.Deps.
 	BackupFailures func(deployment string) map[string]string
-	// AddLosses adds the number of unresolved data losses to a deployment's unit records, and AddDeliveries adds the
-	// progress of its publications. Both are passed on to dispatch.Deps.
+	// AddLosses adds the number of unresolved data losses to a deployment's unit records. AddDeliveries adds the
+	// delivery progress of its publications, which are files of objects that every site must get. Both are passed on to
+	// dispatch.Deps.
 	AddLosses, AddDeliveries func(deployment string, units []model.UnitStatus)
 	// BackUpBefore backs up a deployment's objects in a cluster that is about to get a revision. It is passed on to
 	// dispatch.Deps.
@@ -119,11 +122,11 @@ type Control struct {
 	failover   *failover.Controller
 	drift      *drift.Controller
 	runtimes   *runtimes.Reporter
-	// identity is how CRMs identify this control plane in the current run.
+	// identity is this control plane's name and term offset, as CRMs see them. Each call of Run reads it again.
 	identity atomic.Pointer[fenceIdentity]
 
-	// detected holds the clusters for which a probe detected settings that their documents leave
-	// unset.
+	// detected holds the clusters for which a health probe has detected the protocol or Kubernetes access, and whose
+	// stored documents do not have that setting yet.
 	detected *changedClusters
 
 	// syncing is held while the fleet is being synced.

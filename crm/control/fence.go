@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// fenceIdentity is how CRMs identify a control plane: its name, and the base that is added to its
-// terms for all CRMs.
+// fenceIdentity is how CRMs identify a control plane. self is its name, and termBase is an offset that is added to its
+// Raft term before the term is sent to any CRM.
 type fenceIdentity struct {
 	self     string
 	termBase uint64
@@ -21,10 +21,10 @@ func (c *Control) ownTerm(term uint64) (self string, own uint64) {
 }
 
 // fence returns the fencing token to send to a cluster's CRM: the Raft term plus two offsets. A CRM refuses any term
-// below the highest that it has seen, and it may have seen a higher one for two reasons. First, our state may come from
-// a Raft cluster with higher terms; termBase covers that. Second, the CRM may have obeyed another control plane; the
-// offset for that is recorded in the cluster's health. It is added for this cluster only, so that no CRM can affect the
-// terms sent to other CRMs.
+// below the highest that it has seen, and it may have seen a higher one for two reasons. First, our state may have been
+// restored from a Raft cluster with higher terms; termBase covers that. Second, the CRM may have obeyed another control
+// plane; the offset for that is recorded in the cluster's health. This second offset is added for this cluster only, so
+// that no CRM can affect the terms sent to other CRMs.
 func (c *Control) fence(cluster string, term uint64) uint64 {
 	_, own := c.ownTerm(term)
 	if view, known := c.deps.Inventory.Cluster(cluster); known && view.Health.Fence != nil {

@@ -76,7 +76,7 @@ func sameSpec(change inventory.Change) bool {
 }
 
 // sameClient reports whether a cluster's client can stay in use after a change. That is the case if only metadata and
-// scheduling fields changed, such as labels, capacity or the window.
+// scheduling fields changed, such as labels, capacity or the maintenance window.
 func sameClient(change inventory.Change) bool {
 	connection := func(c model.Cluster) model.Cluster {
 		c.Meta, c.Labels, c.Environments, c.Weight, c.Capacity = model.Meta{}, nil, nil, nil, nil

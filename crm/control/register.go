@@ -91,7 +91,8 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 	}
 	cluster.SetDefaults()
 	if stored.exists {
-		// These fields are always set by users, even if the configuration manages the rest.
+		// The maintenance window, cordon and drain are set by users, and detected settings by health probes. Keep them,
+		// even though the configuration manages the rest of the cluster.
 		cluster.KeepWindow(stored.cluster)
 		cluster.Cordoned, cluster.Draining = stored.cluster.Cordoned, stored.cluster.Draining
 		cluster.KeepDetected(stored.cluster)

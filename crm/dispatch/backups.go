@@ -28,8 +28,9 @@ type backups struct {
 	byKey map[string]map[string]*backupBefore
 }
 
-// policyOf returns the backup policy that applies to a deployment now, or nil. Once default backups have begun, they
-// stay enabled: a node that joins without the backup destination must not end them.
+// policyOf returns the backup policy that applies to a deployment now, or nil. A deployment on a volume that sets no
+// policy may get backups by default. Once those have begun, they stay enabled: a node that has no backup destination
+// configured must not end them.
 func (x *backups) policyOf(d *model.Deployment) *model.BackupPolicy {
 	next := model.Deployment{Backup: d.Backup}
 	if d.Defaults.Safe && d.VolumeClaim != "" && x.deps.BackupDestinationProblem != nil {
@@ -67,8 +68,8 @@ func (x *backups) reportOf(d *model.Deployment) (model.BackupStatus, []model.Con
 	return model.BackupStatus{}, nil
 }
 
-// addFailures updates a deployment's unit records with the state of its scheduled backups: where they fail, where there
-// are none, and where they have detected lost data.
+// addFailures updates a deployment's unit records with the state of its scheduled backups: in which clusters backups
+// fail, which units get no backups, and where backups have revealed lost data.
 func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
 	var failures map[string]string
 	isScheduled := x.policyOf(d) != nil
@@ -115,14 +116,14 @@ func (x *backups) whyNone(d *model.Deployment, isScheduled bool) string {
 	return ""
 }
 
-// backupPause returns the delay before a failed backup is retried. It applies to backups before a change and to backups
-// after a full volume.
+// backupPause returns the delay before a failed backup is retried. It applies to the backups before a change, and to
+// those that are made after a volume was full.
 func backupPause(retries int) time.Duration {
 	return wait.Backoff(retries, 15*time.Second, 15*time.Minute)
 }
 
-// backupBefore is the backup of one cluster before a change. It exists only while the change waits for it, so a later
-// change, or a change under another leader, gets a fresh backup.
+// backupBefore is the backup of a deployment's objects in one cluster before a change. It is tracked only while the
+// change waits for it, so a later change, or a change under another leader, gets a fresh backup.
 type backupBefore struct {
 	rollout.Backup
 	// wanted is the revision that the backup precedes, or 0 if no backup is requested. stop cancels the attempts.
@@ -131,7 +132,8 @@ type backupBefore struct {
 	// during is the deployment's revision when the backup was last requested. A failure is remembered until the
 	// deployment's revision changes.
 	during uint64
-	// usesBase means that backups are incremental: a second backup would send only the differences from the first.
+	// usesBase means that the cluster's backups are incremental. If the first backup takes very long, a second one
+	// follows, which sends only what was written meanwhile.
 	usesBase bool
 }
 
@@ -235,8 +237,8 @@ func readRestores(reader storage.Reader, key string) (holds map[string]rollout.R
 // one attempt, because a person may be waiting to switch the machine off.
 const leavingBackupStallTimeout = 5 * time.Minute
 
-// backUpLeaving makes the single attempt at a backup before a unit leaves its site. It sets Before in the result even
-// if the attempt fails, so that the unit may then leave.
+// backUpLeaving makes the single attempt at a backup before a unit leaves its site. It sets BeforeRevision in the
+// result even if the attempt fails, so that the unit may then leave.
 func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
 	attempt, cancel := wait.UntilStalledCause(ctx, leavingBackupStallTimeout, errors.New("it made no progress for "+rollout.FormatDuration(leavingBackupStallTimeout)))
 	defer cancel()

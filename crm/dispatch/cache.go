@@ -13,7 +13,8 @@ import (
 )
 
 // deploymentCache is the leader's in-memory state for a deployment: calls in flight, their results, retry times and
-// pending requests. Losing it only costs a repeated call or request. It is guarded by run.mu.
+// pending requests. Losing it only costs a repeated call or request. It belongs to a run, the dispatcher's work in one
+// term as leader, and is guarded by run.mu.
 type deploymentCache struct {
 	units  map[storage.UnitRef]*unitCache
 	phases map[model.UnitPhase]int
@@ -23,19 +24,20 @@ type deploymentCache struct {
 	// been called for the deployment.
 	rollout        seenRollout
 	rolloutTracked bool
-	// reports holds observations of units from other sources than their own calls, such as drift detection, until they
-	// are recorded.
+	// reports holds the observations of units that did not come from the units' own calls, such as findings of drift
+	// detection, until they are recorded.
 	reports map[storage.UnitRef]decision.Result
-	// evictions holds the requests to leave clusters. A nil entry readmits the cluster.
+	// evictions holds the requests that the deployment leave a cluster, by cluster. A nil entry lets the deployment use
+	// that cluster again.
 	evictions map[string]*decision.Eviction
 	// stuck lists clusters that the deployment could not leave because no other cluster was
 	// eligible.
 	stuck []string
 	// changes holds the changes that are under way, by cluster.
 	changes map[string]*clusterChange
-	// maxQueueDelay is the longest time that one of the changes has spent in the call queue since the rollout's last
-	// progress. A unit that stops running later inherits this delay. Otherwise the time in the queue would count
-	// against the progress deadline.
+	// maxQueueDelay is the longest time that any entry of changes has spent in the call queue since the rollout's last
+	// progress. A change that begins later, because a unit has stopped running, starts with this delay. Otherwise the
+	// time in the queue would count against the rollout's progress deadline.
 	maxQueueDelay time.Duration
 }
 
@@ -47,7 +49,7 @@ type unitCache struct {
 	queued *queuedCall
 	// result is what the last call returned. No new call starts until it is recorded.
 	result *decision.Result
-	// began is when the unit entered its recorded phase, and when this node first saw that.
+	// began holds when the unit entered its recorded phase, and when this node first saw it in that phase.
 	began    seenState
 	messages unitMessages
 	// ran identifies the content (the configuration of the unit) that the unit was last seen to run. corrected
@@ -227,7 +229,7 @@ func (r *run) syncUnitCaches(key string, loaded, units []model.UnitStatus, now t
 }
 
 // inherit resumes a unit's retry and poll schedule from its stored record, if an earlier leader wrote that record.
-// loaded are the stored records. The caller holds mu.
+// loaded are the records as this reconcile read them from the store. The caller holds mu.
 func (r *run) inherit(t *unitCache, loaded []model.UnitStatus, record *model.UnitStatus) {
 	if before, isInherited := storage.FindUnit(loaded, storage.RefOf(*record)); isInherited {
 		r.advance(t, schedule.RecordInherited{Before: &before, Record: record, WallClock: r.now()})

@@ -41,8 +41,8 @@ func (x caller) origin(d model.Deployment, call string, record model.UnitStatus,
 	return from
 }
 
-// applySiteReplacement allows a call to recreate a claim that already held objects, if the site has since been joined
-// again with --replace. With that flag, the user confirms that the old claim is gone.
+// applySiteReplacement allows a call to recreate a PersistentVolumeClaim that already held objects, if the site has
+// since been joined again with --replace. With that flag, the user confirms that the old claim is gone.
 func (x caller) applySiteReplacement(ctx context.Context, c *unitCall) {
 	if c.record.Volume == nil {
 		return
@@ -52,8 +52,8 @@ func (x caller) applySiteReplacement(ctx context.Context, c *unitCall) {
 	}
 }
 
-// revokeIfLate revokes a change instead of making its call, if the cluster's window has closed and the change has not
-// begun in the cluster. If the result has neither Revoked nor Err set, the call must be made.
+// revokeIfLate revokes a change instead of making its call, if the cluster's maintenance window has closed and the
+// change has not begun in the cluster. If the result has neither Revoked nor Err set, the call must be made.
 func (x caller) revokeIfLate(ctx context.Context, cluster crm.ClusterAccess, c unitCall) decision.Result {
 	if c.serving == "" || x.windowOf(c.record.Cluster).IsOpen(x.now()) {
 		return decision.Result{}

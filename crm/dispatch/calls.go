@@ -29,23 +29,24 @@ type unitCall struct {
 	replacement *model.DeploymentUnit
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
-	// serving is the id of the unit that keeps serving until a revocable change has begun, or ""; see
-	// decision.ServingUnit.
+	// serving is set if the change must be revoked when the cluster's maintenance window closes. It is the id of the
+	// unit that serves until the change begins; see decision.ServingUnit.
 	serving string
 	// late means that the call comes so long after the API request that caused it that it gets its own trace.
 	late bool
 	// first means that the deployment has no other recorded unit in the cluster.
 	first bool
-	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
-	// created under its name.
+	// claimUsed means that objects were written to the unit's PersistentVolumeClaim. If that claim is gone, an empty
+	// one must not be created under its name.
 	claimUsed bool
-	// siteReplaced is when the site was last joined with --replace. It is stored in model.UnitStatus.SiteReplaced.
+	// siteReplaced is when the site was last joined with --replace, by which a user confirms that its old volumes are
+	// gone. It is stored in model.UnitStatus.SiteReplaced.
 	siteReplaced int64
 	// leavesClaim means that the unit is being deleted, and that a later unit may reuse its claim.
 	leavesClaim bool
-	// modules means that the unit has WebAssembly modules and runs under a platform CRM. replaceGrid means that its
-	// data grid failed to load them, and that it is time to replace the pod and try again. verdictIsOld means that the
-	// recorded result of loading them has not changed for minutes.
+	// modules means that the unit has WebAssembly modules and that its cluster runs the OaaS platform's own CRM.
+	// replaceGrid means that its data grid failed to load the modules, and that it is time to replace the pod and try
+	// again. verdictIsOld means that the recorded result of loading the modules has not changed for minutes.
 	modules, replaceGrid, verdictIsOld bool
 	// note is the metadata that names the unit's deployment and settings. It is attached to the unit in Kubernetes.
 	note crm.Note
@@ -58,8 +59,9 @@ type expectation struct {
 	note     crm.Note
 }
 
-// dispatch queues the calls that are due, and returns the time until the next one. The intent of each call must
-// already be recorded. schedule.State.WaitsFor lists the reasons why a call is not due, and what ends each wait.
+// dispatch queues the calls that are due for a deployment's units, and returns the time until the next one. The unit
+// records that ask for these calls must already be stored. schedule.State.WaitsFor lists the reasons why a call is not
+// due, and what ends each wait.
 func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decision.Decision) (again time.Duration) {
 	key, units, due := in.Stored.Deployment.Key, decided.Units, in.Desired.DueUnits()
 	pass := dispatchPass{in: in, decided: decided, wanted: make(map[storage.UnitRef]*model.DeploymentUnit, len(due)), changing: map[string]bool{}}
@@ -147,8 +149,8 @@ func (r *run) dispatchUnit(ctx context.Context, pass *dispatchPass, record *mode
 	return 0
 }
 
-// needOf describes a unit's next call to its schedule, except for the state of the cluster. leaves means that the call is
-// part of moving the unit's objects to other clusters.
+// needOf builds the schedule.NeededCall for a unit's next call, without the fields about the cluster's state. leaves
+// means that the call is part of moving the unit's objects to other clusters.
 func (pass *dispatchPass) needOf(call string, record *model.UnitStatus, t *unitCache, isWanted bool) (need schedule.NeededCall, leaves bool) {
 	leaves = pass.leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionScheduled())
 	return schedule.NeededCall{
@@ -208,11 +210,11 @@ func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, 
 	return &c
 }
 
-// A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
-// before any unit has served, the deployment is planned again and stays in memory permanently.
+// A new persistent deployment is planned with a volume. If the cluster turns out not to provide one before any unit has
+// served, the deployment is planned again without a volume, and keeps its objects in memory from then on.
 
-// claimUse reports whether any unit has already run on the claim that record uses. It also returns the latest
-// SiteReplaced time of those units.
+// claimUse reports whether any unit has already run on the PersistentVolumeClaim that record uses. It also returns the
+// latest SiteReplaced time of those units.
 func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, replaced int64) {
 	if record.Volume == nil {
 		return false, 0

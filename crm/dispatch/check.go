@@ -19,8 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// checks calls the check methods of rollouts. The results are kept only in the leader's memory, so a new leader calls
-// the checks again.
+// checks calls the check method of a rollout: a method of the deployed class that tells whether a revision works. The
+// results are kept only in the leader's memory, so a new leader calls the checks again.
 type checks struct {
 	*scope
 	// isRoutine gives the calls the lowest priority.
@@ -49,8 +49,9 @@ type unitCheck struct {
 	runs bool
 }
 
-// attempt identifies one attempt of a rollout. Resuming a rollout creates a new generation, so the check is repeated.
-// Each new revision of a group also repeats the check, because the other members may have changed.
+// attempt identifies one attempt of a rollout. Resuming a rollout creates a new generation of the deployment, so the
+// check is repeated. If the deployment is in a group that is released together, each new revision of the group also
+// repeats the check, because the other members may have changed.
 type attempt struct{ generation, groupRevision uint64 }
 
 func attemptOf(d *model.Deployment, revision uint64) attempt {
@@ -112,8 +113,8 @@ func (x *checks) start(ctx context.Context, d *model.Deployment, decided *decisi
 }
 
 // startPreChecks starts the pre-checks that are due, and returns the time until the next one. A pre-check calls the
-// running revision's check before a release, to tell whether a site is already sick. It is repeated until it succeeds.
-// Pre-checks use a separate instance of checks.
+// running revision's check before a release, to tell whether the site was already failing before the change. It is
+// repeated until it succeeds. Pre-checks use a separate value of the type checks.
 func (x *checks) startPreChecks(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

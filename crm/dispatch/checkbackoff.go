@@ -11,14 +11,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Outside a rollout wave, a check may keep failing for days, and a site may pay for its traffic. So the calls back off
-// exponentially, until something happens that may change their result.
+// This file spaces out the calls of a rollout's check method for units that the rollout is not changing right now.
+// There, a check may keep failing for days, and a site may pay for its traffic. So the calls back off exponentially,
+// until something happens that may change their result.
 
 // firstBackoffIntervals is the first backoff, in multiples of Config.CheckInterval.
 const firstBackoffIntervals = 5
 
-// maxCatchUpBackoff limits the backoff for a unit that is catching up with the good revision. It is shorter than a
-// night, because the unit's failing check keeps other sites from catching up.
+// maxCatchUpBackoff limits the backoff for a unit that is catching up with the good revision, the newest one that has
+// passed its rollout. The limit is short, because the unit's failing check keeps other sites from catching up, and must
+// not block them for a whole night.
 const maxCatchUpBackoff = time.Hour
 
 // rest is the backoff state of one unit's check.
@@ -28,8 +30,8 @@ type rest struct {
 	calls, restarts int
 	// retrySoon means that something that may change the check's result has happened since the last call began.
 	retrySoon bool
-	// These fields hold what the last reconcile saw: the data grid's process, the publications on the unit's volume,
-	// and the deployment's revision.
+	// These fields hold what the last reconcile saw: the data grid's process, the publications (files of objects that
+	// every site must get) on the unit's volume, and the deployment's revision.
 	process, published string
 	revision           uint64
 }
@@ -90,8 +92,8 @@ func (x *checks) requestRetry(unit inspection.UnitKey) {
 }
 
 // spotCheck starts the spot checks that are due, and returns the time until the next one. A spot check calls the
-// running revision's check between releases. Its state survives an outage of the site, so that a flaky uplink causes no
-// extra calls.
+// running revision's check between releases. The backoff state of a spot check survives an outage of the site, so that
+// a flaky uplink causes no extra calls.
 func (x *checks) spotCheck(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
 	if x.cfg.InspectDelay == 0 {
 		return 0

@@ -10,10 +10,10 @@ import (
 )
 
 // The times in records are only for display: the wall clock that wrote them may have been adjusted since, or may belong
-// to another node. Waits, such as soak times and deadlines, use the monotonic scope.clock. They start when this
-// process, as the leader, first sees the recorded state. A recorded time only distinguishes one state from the next. So
-// a leader change can lengthen a wait but never shorten it, and needs no write. A node that becomes leader again
-// continues from what it saw before.
+// to another node. Waits, such as a rollout's deadline or its pause between batches of clusters, use the monotonic
+// scope.clock. A wait starts when this process, as the leader, first sees the recorded state. A recorded time only
+// distinguishes one state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
+// write. A node that becomes leader again continues from what it saw before.
 
 // seenState is a recorded state and when it was first seen.
 type seenState struct {
@@ -108,7 +108,7 @@ func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, n
 type rolloutCache struct {
 	rollout seenRollout
 	units   map[storage.UnitRef]seenState
-	// looked is when the last leader run that reconciled the deployment ended.
+	// looked is the end of the last period of leadership in which this process reconciled the deployment.
 	looked time.Time
 }
 
@@ -116,7 +116,7 @@ type rolloutCache struct {
 const rememberedFor = 24 * time.Hour
 
 // remember returns the first-seen times of rollouts in progress, for the next time that this process becomes the
-// leader. The run r must have ended.
+// leader. r, the dispatcher's work in one term as leader, must have ended.
 func (r *run) remember() map[string]rolloutCache {
 	now := time.Now()
 	r.mu.Lock() // a caller may have obtained the run just before it ended

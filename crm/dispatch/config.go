@@ -35,8 +35,8 @@ type Config struct {
 	// WatchedPollInterval is the time between status calls for a running unit whose pods are covered by a Kubernetes
 	// watch.
 	WatchedPollInterval time.Duration
-	// InspectDelay is how long after a change to a unit, the gateway or the router the cluster's units are inspected
-	// (see package inspection). 0 disables inspections.
+	// InspectDelay is the time from a change to a unit, or to a cluster's gateway or router, until the cluster's units
+	// are inspected (see package inspection). 0 disables inspections.
 	InspectDelay time.Duration
 	// BackoffMin and BackoffMax bound the time before a failed call is retried: it starts at
 	// BackoffMin and doubles, with jitter. After ten consecutive failures it grows further, up to
@@ -54,11 +54,11 @@ type Config struct {
 	// GridShutdownTime is how long a deleted data grid may keep running in a cluster where we cannot see its
 	// pods.
 	GridShutdownTime time.Duration
-	// StablePeriod is how long a previously unreachable cluster must answer before its deployments
-	// report it as reachable.
+	// StablePeriod is how long a previously unreachable cluster must keep answering before the status of its
+	// deployments shows it as reachable.
 	StablePeriod time.Duration
-	// CoalesceDelay is how long the first result of a deployment waits for more results, so that
-	// one command records them all.
+	// CoalesceDelay is how long the result of a call waits for further results of the same deployment, so that one Raft
+	// command records them all.
 	CoalesceDelay time.Duration
 	// MinStatusWriteInterval is the minimum time between two writes of the status of a deployment that runs at all
 	// sites.
@@ -71,8 +71,8 @@ type Config struct {
 	// CheckInterval is the time from one call of a rollout's check to the next. A method that has not
 	// answered after CheckTimeout has failed.
 	CheckInterval, CheckTimeout time.Duration
-	// AssumeChecksPass makes every check succeed without a call. It is for rehearsals, whose simulated clusters run no
-	// code.
+	// AssumeChecksPass makes every check of a rollout succeed without a call. It is for oprc-pm rehearse, whose
+	// simulated clusters run no code.
 	AssumeChecksPass bool
 	// RollbackOnPartial says whether a rollout that fails in some clusters is rolled back. It applies to deployments
 	// that do not decide this themselves.

@@ -61,29 +61,32 @@ type Deps struct {
 	Policy  plan.Policy
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	// AllUpgraded returns an error that names the nodes that still run the previous release of oprc-pm, if there are
+	// any. The function is nil if the control plane has no other nodes.
 	AllUpgraded func() error
 	// MissingModule returns an error if one of the URLs points to a WebAssembly module that this control plane should
-	// store, but that no node has. It may be nil.
+	// store, but that no node has. The function may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
 	// May be nil.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
-	// BackupDestinationProblem returns the reason why default backups cannot begin, or "". It must not block. If it is
-	// nil, no deployment gets default backups, and no unit reports that it lacks backups.
+	// BackupDestinationProblem returns why the backups that deployments get by default cannot begin, or "". It must not
+	// block. If the function is nil, no deployment gets such backups, and no unit reports that it lacks backups.
 	BackupDestinationProblem func() string
 	// BackupFailures returns why the last scheduled backup of each cluster has failed, or "" if it has succeeded. It
 	// leaves out the clusters that it knows nothing about. It must not block, and may be nil.
 	BackupFailures func(deployment string) map[string]string
-	// AddLosses sets the number of unresolved data losses in a deployment's unit records. It also clears a record's
-	// EmptiedAt once it is known whether the emptied volume lost data. It may be nil.
+	// AddLosses sets the number of unresolved data losses in a deployment's unit records. If a unit's volume was found
+	// empty, it also clears the record's EmptiedAt once it is known whether objects were lost. The function may be nil.
 	AddLosses func(deployment string, units []model.UnitStatus)
-	// AddDeliveries updates a deployment's unit records with the delivery state of its publications. It may be nil.
+	// AddDeliveries updates a deployment's unit records with the delivery state of its publications, which are files of
+	// objects that every site must get. The function may be nil.
 	AddDeliveries func(deployment string, units []model.UnitStatus)
-	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Users with the viewer role can
-	// read the text of its error. If it is nil, no change waits for a backup.
+	// BackUpBefore backs up a deployment's objects in a cluster that is about to get a revision. The text of its error
+	// is visible even to users with only the viewer role. If the function is nil, no change waits for a backup.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
-	// BackUpFullVolume backs up a cluster whose volume was full, and returns the id of the backup. It may be nil.
+	// BackUpFullVolume backs up a deployment's objects in a cluster where its volume was full, and returns the id of
+	// the backup. The function may be nil.
 	BackUpFullVolume func(ctx context.Context, deployment, cluster string) (string, error)
 	// SinceLastAnswer returns how long ago a cluster last answered a probe or a call. It may be nil.
 	SinceLastAnswer func(cluster string) time.Duration
@@ -101,8 +104,8 @@ type Deps struct {
 	// the term that was sent, and changes says whether the call was meant to change something. It must not block, and
 	// may be nil.
 	OnCallResult func(cluster string, began time.Time, shown uint64, changes bool, err error)
-	// ProbeSoon requests an immediate health probe of a cluster, for example because its watch has lost the connection.
-	// It must not block, and may be nil.
+	// ProbeSoon requests an immediate health probe of a cluster, for example because the cluster's Kubernetes watch has
+	// lost its connection. It must not block, and may be nil.
 	ProbeSoon func(cluster string)
 }
 
@@ -117,8 +120,9 @@ type Dispatcher struct {
 	// pointer into them.
 	clusterBuffers sync.Pool
 
-	// mu guards current (the active run), polled (the clusters whose units are polled one by one) and remembered (when
-	// earlier runs first saw each rollout in progress).
+	// mu guards current, polled and remembered. current is the active run, which is the dispatcher's work in one term
+	// as leader. polled holds the clusters whose units are polled one by one. remembered holds when earlier runs first
+	// saw each rollout in progress.
 	mu         sync.Mutex
 	current    *run
 	polled     map[string]bool
@@ -197,7 +201,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	log.Info("dispatcher stopped")
 }
 
-// begin makes r the active run.
+// begin makes r the active run, which the dispatcher's other methods act on while this node is the leader.
 func (d *Dispatcher) begin(r *run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -218,7 +222,7 @@ func (d *Dispatcher) HasBacklog() bool {
 	return r != nil && r.limiter.HasBacklog()
 }
 
-// running returns the active run, or nil if there is none.
+// running returns the active run, or nil if this node is not the leader.
 func (d *Dispatcher) running() *run {
 	d.mu.Lock()
 	defer d.mu.Unlock()

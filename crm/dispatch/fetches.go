@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// fetches asks sites to download a revision's WebAssembly modules in advance: before the rollout reaches them, or
-// before their next window.
+// fetches asks sites to download a revision's WebAssembly modules in advance: before the rollout reaches the sites, or
+// before their next maintenance window.
 type fetches struct {
 	*scope
 
@@ -24,8 +24,9 @@ type fetches struct {
 	byKey map[string]map[string]*moduleFetch
 }
 
-// These intervals keep the requests frequent enough: an agent drops a cached module that nobody has asked for in an
-// hour, and cancels a download that nobody has asked about for two minutes.
+// fetchInterval is the time between requests once a site has the modules, and maxFetchPause is the longest time between
+// requests during a download. A site's agent drops a cached module that nobody has asked for in an hour, and cancels a
+// download that nobody has asked about for two minutes.
 const fetchInterval, maxFetchPause = 30 * time.Minute, 30 * time.Second
 
 // moduleFetch tracks the download of one unit's modules at a site, until stop is called.

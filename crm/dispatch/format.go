@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// raiseFormat migrates the state to storage.ContentFormat. A state needs that format before it records a unit whose id
-// does not reflect its content, or a data grid with an implicit shard type.
+// raiseFormat migrates the replicated state to storage.ContentFormat. The state needs that format before it records a
+// unit that was changed in place, so that its id no longer reflects what it runs. It also needs it for a data grid
+// whose shard type comes from a default.
 func (x *records) raiseFormat(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()

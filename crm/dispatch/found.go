@@ -31,9 +31,9 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	return note
 }
 
-// findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
-// The cluster may have been unreachable when the deployment was new. If there are several units, it
-// prefers one whose data grid can be kept.
+// findRunning looks for a unit of the deployment that already runs in a cluster without a record, before a new unit is
+// deployed there. The search that each new deployment starts with may have missed this cluster, if it was unreachable
+// then. If there are several units, findRunning prefers one whose data grid can be kept.
 func (x caller) findRunning(ctx context.Context, cluster crm.ClusterAccess, c unitCall) (o decision.Result) {
 	if cluster.Kubernetes == nil || !c.first || c.call != decision.CallDeploy {
 		return decision.Result{}

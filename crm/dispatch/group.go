@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A group of deployments is reconciled under one queue key, PACKAGE/GROUP. It cannot collide with a deployment's key,
-// which has no slash. The work queue maps the members' keys to the group's key, so the rest of the dispatcher keeps
-// using the members' keys.
+// A group is a set of deployments that are released together. It is reconciled under one queue key, PACKAGE/GROUP,
+// which cannot collide with a deployment's key, because that has no slash. The work queue maps the members' keys to the
+// group's key, so the rest of the dispatcher keeps using the members' keys.
 
 // groupKeyOf returns the key of a deployment's group, or "".
 func groupKeyOf(d *model.Deployment) string {

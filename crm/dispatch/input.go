@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// readInputs collects the inputs of a decision. It commits nothing, and uses only the features that
-// the state's format allows.
+// readInputs collects the inputs of a decision about a group's members, or about a single deployment. It writes nothing
+// to the store, and uses only the features that the format version of the stored state allows.
 func (r *run) readInputs(ctx context.Context, members []decision.Stored, pending []decision.Pending) (g decision.Group, err error) {
 	g, now := make(decision.Group, len(members)), r.now()
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(members[0].Units)), windows: map[string]*model.Window{}}
@@ -94,8 +94,9 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	return in, nil
 }
 
-// verify advances the verification of restored or discovered unit records against their clusters, and sets
-// in.VerificationLimits. It must run before plan.MatchRecorded, because it decides what the units are known to run.
+// verify handles unit records that come from a restored backup, or that were created for units found running. It
+// advances their verification against what the clusters really run, and sets in.VerificationLimits. It must run before
+// plan.MatchRecorded, because it decides what the units are known to run.
 func (r *run) verify(ctx context.Context, in *decision.Input) error {
 	if !in.Stored.WasRestored() && !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Verification.State != "" }) {
 		return nil
@@ -134,7 +135,7 @@ func (r *run) planRevisions(ctx context.Context, in *decision.Input) (plans []pl
 type clusterFacts struct {
 	r     *run
 	known map[string]*clusterFact
-	// windows caches the parsed windows by their text, because many clusters share one.
+	// windows caches the parsed maintenance windows by their text, because many clusters have the same window.
 	windows map[string]*model.Window
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // compareWithSuccessors reports whether the successors of a unit, which take over its objects in other clusters, have
-// all of those objects. copied is when they were seen to receive new objects, or zero.
+// all of those objects. copied is when the successors were seen to receive new objects, or zero.
 func (x caller) compareWithSuccessors(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
 	c, err := x.openCopies(ctx, t)
 	if err != nil {
@@ -21,7 +21,7 @@ func (x caller) compareWithSuccessors(ctx context.Context, t unitCall) (done boo
 }
 
 // confirmObjectsCopied checks again that a unit's successors in other clusters have all its objects, and returns an
-// error if they do not. copied is when they were seen to receive new objects, or zero.
+// error if they do not. copied is when the successors were seen to receive new objects, or zero.
 func (x caller) confirmObjectsCopied(ctx context.Context, t unitCall) (copied time.Time, err error) {
 	own, err := x.dataGrid(ctx, t.from, t.record)
 	if err != nil {

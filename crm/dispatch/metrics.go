@@ -9,14 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// dispatcherMetrics holds the dispatcher's metrics. The gauges read the active run and are 0 on a
-// node that is not the leader.
+// dispatcherMetrics holds the dispatcher's metrics. The gauges read the leader's in-memory state, and are 0 on a node
+// that is not the leader.
 type dispatcherMetrics struct {
 	reconciles, errors, writes, rollbacks *metrics.Counter
 }
 
-// These constants are not real phases. They are extra keys in run.phases, which count the units that the gateway does
-// not reach, and the units whose volume is or was full.
+// These constants are not real phases. They are extra keys in the map that counts units by phase (run.phases).
+// gatewayFailing counts the units that their cluster's gateway cannot reach, and volumeFullPhase the units whose volume
+// is or was full.
 const gatewayFailing, volumeFullPhase model.UnitPhase = "cut off", "out of room"
 
 func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {

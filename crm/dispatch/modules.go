@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// isFullyReplicated reports whether a complete listing shows that other data grids have every object of a unit's data
-// grid, in at least the same version. If not, it restarts the backoff for replacing the data grid, which also delays
-// the next listing.
+// isFullyReplicated reports whether the deployment's other data grids have every object of a unit's data grid, in at
+// least the same version, so that replacing its pod loses nothing. To find out, it lists all objects. If the answer is
+// no, it restarts the wait of replacementDue, which also delays the next listing.
 func (r *run) isFullyReplicated(ctx context.Context, c unitCall) bool {
 	c.successors = c.peers
 	grids, err := r.caller.openCopies(ctx, c)

@@ -20,6 +20,7 @@ import (
 
 const (
 	// firstProbeTimeout is how long the first listing of a cluster's notes waits for the cluster's first health probe.
+	// A note (crm.Note) is metadata on a unit in Kubernetes that names the unit's deployment.
 	firstProbeTimeout = 10 * time.Second
 	// quickFailure is the time within which a failed listing counts as refused by Kubernetes. A slower failure counts
 	// as a hang.
@@ -40,17 +41,18 @@ type noteIndex struct {
 	// listers holds, by cluster, the channel that asks its goroutine for another listing. Closing
 	// the channel ends the goroutine after the listing that is under way.
 	listers map[string]chan struct{}
-	// listed is closed once every cluster whose goroutine has started so far has finished its first listing,
-	// successfully or not.
+	// listed is closed once each goroutine in listers has finished its first listing, successfully or not. It is
+	// replaced when another goroutine starts.
 	listed chan struct{}
 	// unrecorded holds, by deployment, the units that had a note but no record when they were
 	// listed. They may be gone by now.
 	unrecorded map[string][]storage.UnitRef
-	// refusing holds the clusters whose last listing failed quickly. The fault may be over, and asking costs little, so
-	// each new deployment queries these clusters directly.
+	// refusing holds the clusters whose last listing failed within quickFailure. The fault may be over, and a query
+	// that fails quickly costs little, so each new deployment queries these clusters directly.
 	refusing map[string]bool
-	// sites holds the environments of each site of weight 0. Such a site may be stolen or stalled, so its notes are not
-	// listed in the background. Only a deployment that names the site queries it, waits for it, and trusts its answer.
+	// sites holds the environments of each untrusted site, which is a site with the placement weight 0. Such a site may
+	// have been stolen or may hang, so its notes are not listed in the background. Only a deployment that names the
+	// site queries it, waits for it, and trusts its answer.
 	sites map[string][]string
 }
 
@@ -172,8 +174,8 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 	}
 }
 
-// setRefusing records whether a cluster's last listing failed quickly. It does nothing if the calling goroutine, which
-// again identifies, is no longer the cluster's lister.
+// setRefusing records whether a cluster's last listing failed quickly. The channel again identifies the calling
+// goroutine. If that goroutine is no longer the cluster's entry in listers, nothing is recorded.
 func (x *noteIndex) setRefusing(cluster string, again chan struct{}, refusing bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -237,7 +239,7 @@ func (x *noteIndex) listNotes(ctx context.Context, cluster string) error {
 	return nil
 }
 
-// sitesOf returns the sites of weight 0 that a deployment names. The caller holds mu.
+// sitesOf returns the untrusted sites (see noteIndex.sites) that a deployment names. The caller holds mu.
 func (x *noteIndex) sitesOf(d *model.Deployment) (named []string) {
 	for site, environments := range x.sites {
 		if inventory.RefersToCluster(d, site, environments) {
@@ -247,8 +249,9 @@ func (x *noteIndex) sitesOf(d *model.Deployment) (named []string) {
 	return named
 }
 
-// clustersOf returns the clusters in which a deployment may have units without a record. While first
-// listings are under way, listed is closed when they have ended; otherwise it is nil.
+// clustersOf returns the clusters in which a deployment may have units without a record. If some cluster's first
+// listing is still under way, listed is a channel that is closed when all first listings have ended. Otherwise listed
+// is nil.
 func (x *noteIndex) clustersOf(d *model.Deployment) (clusters []string, listed <-chan struct{}) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -27,8 +27,8 @@ func (d *Dispatcher) QueueReconcile(deployment string) {
 }
 
 // WakeCluster queues all deployments that have units in a cluster, and resets the backoff of failed calls there. It
-// also lists the cluster's unit notes (crm.Note) again. Call it when the cluster's circuit breaker closes or the
-// cluster changes.
+// also lists the cluster's unit notes again: the metadata (crm.Note) that names each unit's deployment. Call it when
+// the cluster's circuit breaker closes or the cluster changes.
 func (d *Dispatcher) WakeCluster(cluster string) {
 	if r := d.running(); r != nil {
 		r.notes.listAgain(cluster)
@@ -62,8 +62,8 @@ func (d *Dispatcher) Readmit(deployment, cluster string) {
 	}
 }
 
-// Observe accepts a report from a cluster's records. It is treated like the response to a status
-// call.
+// Observe accepts a report about a unit, taken from the list of units that the cluster's CRM returns. The report is
+// treated like the response to a status call.
 func (d *Dispatcher) Observe(cluster string, report UnitReport) {
 	r := d.running()
 	if r == nil {

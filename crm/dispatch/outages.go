@@ -26,7 +26,8 @@ func (o *outages) of(cluster string) *status.Outage {
 	return o.byCluster[cluster]
 }
 
-// follow tracks whether a cluster is reachable, and reports whether its deployments need an update.
+// follow updates a cluster's outage after a change of the cluster, and reports whether the deployments there need a new
+// status.
 func (o *outages) follow(c inventory.Change) (news bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -52,7 +52,8 @@ func (p *pacer) pace(key string, g decision.Group, decisions []decision.Decision
 	now := time.Now()
 	k.notBefore = now.Add(pause)
 	if p.limiter.HasBacklog() {
-		// The pause grows slowly, because the first sites need several reconciles until they run.
+		// The pause grows only gradually, because the first sites of a release need several reconciles until their
+		// units run.
 		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(units)))
 	}
 	k.pause, k.pauseEnds = pause, now.Add(pause)
@@ -79,8 +80,8 @@ func (p *pacer) pauseLeft(key string, isChanging bool) time.Duration {
 	return min(time.Until(k.pauseEnds), p.cfg.MinStatusWriteInterval)
 }
 
-// addEdited queues a deployment that a user has changed. The change does not wait for busyPause, because it may
-// stop a bad release.
+// addEdited queues a deployment that a user has changed. Its reconcile skips the extra pause of a busy leader (see
+// busyPause), because the user's change may stop a bad release.
 func (p *pacer) addEdited(key string) {
 	key = p.queue.Owner(key)
 	p.mu.Lock()

@@ -55,9 +55,9 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	r.finish(c, o)
 }
 
-// outdated reports whether the desired state changed while a call was queued, which can take long if a cluster hangs.
-// An outdated call is skipped. It also compares the transition time, because a unit that was given a different change
-// keeps its phase.
+// outdated reports whether a unit's desired state changed while its call was queued, so that the call must be skipped.
+// A call can stay queued for long if a cluster hangs. Besides the phase, outdated compares the transition time, because
+// a unit keeps its phase if one pending change replaces another.
 func (r *run) outdated(c unitCall) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,7 +72,8 @@ func (r *run) release(c unitCall, why schedule.Event) {
 	r.queue.Add(c.key)
 }
 
-// maxComparing is how many units may be compared with their successors at once.
+// maxComparing is how many units may have their objects compared at once with those of their successors, the units that
+// take over in other clusters.
 const maxComparing = 16
 
 // compare waits for a free comparison slot, and then makes the call for a unit whose objects are moving to its
@@ -86,10 +87,11 @@ func (r *run) compare(ctx context.Context, c unitCall) {
 	r.perform(ctx, c)
 }
 
-// timeDeletion schedules the deletion of a unit whose objects move to other clusters, so that its data grid stops right
-// after a periodic copy. It observes a copy to learn the timing. That is needed if the leader changed, if nothing had
-// been written yet, or if the cluster could not be called at the time chosen earlier. If the successors have lost
-// objects meanwhile, the unit is not deleted yet.
+// timeDeletion schedules the deletion of a unit whose objects move to other clusters. Data grids copy new objects to
+// each other periodically, and the unit's data grid should stop right after such a copy, so timeDeletion observes one
+// copy to learn the timing. It is called if no time has been chosen: the leader changed, no object had been written
+// yet, or the cluster could not be called at the time chosen earlier. If the successors have lost objects meanwhile,
+// the unit is not deleted yet.
 func (r *run) timeDeletion(ctx context.Context, c unitCall) {
 	copied, err := r.caller.confirmObjectsCopied(ctx, c)
 	switch {

@@ -41,8 +41,8 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 	}
 }
 
-// defaultsOf returns the set of defaults that applies to a deployment. A new deployment gets the safe defaults of
-// release 1.0 only if every node that could become the leader would plan it the same way.
+// defaultsOf returns the set of defaults that applies to a deployment. A new deployment gets the defaults of release
+// 1.0 (Safe) only if all nodes are upgraded, so that any node that becomes the leader plans it the same way.
 func (deps *Deps) defaultsOf(deployment model.Deployment) model.DeploymentDefaults {
 	if !decision.IsNew(deployment) {
 		return deployment.Defaults
@@ -76,9 +76,9 @@ func shardType(d model.Deployment) string {
 	return plan.ReplicatingShardType
 }
 
-// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining cluster, the cluster
-// appears only cordoned. Package failover decides when the deployment leaves: it limits the rate of moves, and stops
-// them while most clusters seem lost.
+// planClusters prepares the clusters for the planner. If deployment d is placed in a draining cluster, the planner sees
+// that cluster as only cordoned, so that it does not move d at once. Package failover decides when d leaves: it limits
+// the rate of moves, and stops them while most clusters seem lost.
 func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
 	for _, placed := range d.PlacedOn {
 		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })

@@ -73,7 +73,8 @@ func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending d
 	return nil
 }
 
-// foundInMemory reports whether a unit was found running without a volume.
+// foundInMemory reports whether a deployment's units have served, but never on a volume, although the deployment has a
+// volume claim or has never been placed. This happens if a unit without a volume was found already running.
 func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
 	return !slices.ContainsFunc(units, plan.ServedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served })
@@ -143,7 +144,8 @@ func (p *planner) holdForModules(ctx context.Context, in *decision.Input) {
 	}
 }
 
-// matchUnits matches the plan of an input with its units, and notes if the result needs storage.ContentFormat.
+// matchUnits matches the planned units of in with its recorded units. It sets in.NeedsFormat if the result can be
+// stored only in storage.ContentFormat.
 func (p *planner) matchUnits(in *decision.Input) {
 	kept := plan.MatchRecorded(in.Desired.Plan, in.Units, in.Capabilities)
 	if in.Stored.Format < storage.ContentFormat && (kept.HasRenamedUnits() || len(kept.AwaitingHandover) > 0) {

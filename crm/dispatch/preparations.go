@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 )
 
-// preparations measures how long each cluster has been preparing for its change. A preparation consists of module
-// downloads, backups and a pre-check.
+// preparations measures how long each cluster has been preparing for a deployment's change. A preparation consists of
+// module downloads, backups and a pre-check, which calls the running revision's check to see whether the site is
+// already failing.
 type preparations struct {
 	*scope
 

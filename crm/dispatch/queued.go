@@ -19,7 +19,8 @@ import (
 const queuedAfter = 3 * time.Second
 
 // clusterChange is the state of a deployment's change in one cluster. It exists until the units there need only routine
-// polls, so it outlives a unit that is replaced. It is guarded by run.mu, and its times come from run.clock.
+// polls, so it outlives a unit that is replaced. It is guarded by the mu of its run, the dispatcher's work in one term
+// as leader, and its times come from run.clock.
 type clusterChange struct {
 	// order is the queue.Ticket.Order of the change's calls. begun means that one of those calls has started.
 	order uint64
@@ -82,8 +83,9 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 	return c
 }
 
-// maxDeletionQueueTime is how long a delete call that was timed to follow a copy of the unit's objects may wait in the
-// call queue. After a longer wait, the call is dropped and the objects are compared again.
+// maxDeletionQueueTime applies to a unit whose objects move to other clusters. Its delete call is timed to follow a
+// periodic copy of the objects, and may wait at most this long in the call queue. After a longer wait, the call is
+// dropped, and the objects are compared with their copies again.
 const maxDeletionQueueTime = time.Second
 
 // queuedCall is a unit's call while it waits in the call queue.

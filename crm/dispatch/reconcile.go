@@ -10,12 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// reconcile checks one deployment or one group, records the intent and the latest results, and then starts the
-// calls that are due. It does not wait for them: each result queues the key again. So a
-// hung cluster delays neither the worker nor the records of other clusters.
+// reconcile handles one deployment, or one group of deployments that are released together. It records the calls that
+// it intends to make and the results of earlier calls, and then starts the calls that are due. It does not wait for
+// them: each result queues the key again. So a hung cluster delays neither the worker nor the records of other
+// clusters.
 //
-// again is the time until the next reconcile if nothing happens earlier; 0 means that only an event
-// triggers one.
+// again is the time until the next reconcile if nothing happens earlier; 0 means that only an event triggers one.
 func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, err error) {
 	if left := r.pacer.pauseLeft(key, r.isChanging(r.deploymentsOf(key))); left > 0 {
 		return left, nil
@@ -61,7 +61,8 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 // atOnce is a requeue delay so short that the next reconcile follows immediately. A delay of 0 would mean no requeue.
 const atOnce = time.Millisecond
 
-// readWithFormat is readInputs. It also raises the format of the state, if a member needs that.
+// readWithFormat calls readInputs, and then migrates the stored state to a newer format if the decision about any
+// member needs that.
 func (r *run) readWithFormat(ctx context.Context, members []decision.Stored, pending []decision.Pending) (decision.Group, error) {
 	g, err := r.readInputs(ctx, members, pending)
 	if err != nil || !slices.ContainsFunc(g, func(in decision.Input) bool { return in.NeedsFormat }) {

@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A revision that has passed in some clusters, and waits only for the windows of others, is called proven. It may
-// become a good revision when the next release replaces it. Its check may have passed days ago, so the release waits
-// until the check has been repeated.
+// A revision is called proven if it has passed in some clusters, and waits only for the maintenance windows of the
+// others. When the next release replaces it, it may become a good revision, one that a rollback can return to. Its
+// check may have passed days ago, so the release waits until the check has been repeated.
 
 // lastCheck is the state of the final check of a proven revision that a release is about to replace. It is guarded by
 // checks.mu.
@@ -64,8 +64,8 @@ func (x *checks) checkReplaced(ctx context.Context, g decision.Group) lastCheck 
 	return *x.last[d.Key]
 }
 
-// checkToTheEnd calls a check until it succeeds, cannot reach the method, or has failed model.CheckFailures times, as a
-// rollout wave would. It adds the outcome to result.
+// checkToTheEnd calls a check until it succeeds, cannot reach the method, or has failed model.CheckFailures times, as
+// during a rollout. It adds the outcome to result.
 func (x *checks) checkToTheEnd(ctx context.Context, call decision.CheckCall, result *lastCheck) {
 	state := &unitCheck{began: call.Unit.LastTransitionTime}
 	for !state.Okay && state.UnreachedReason == "" && state.Failures < model.CheckFailures && wait.For(ctx, time.Until(state.due)) {

@@ -19,8 +19,9 @@ import (
 // verdict, is reported as the condition Replicated. It does not affect any plan.
 
 const (
-	// Until copying is proven, a deployment's data grids are compared every comparisonPeriods copy periods (a minute),
-	// and less often as time passes. Afterward they are compared every provenComparisonPeriods (an hour).
+	// Until copying is proven, a deployment's data grids are compared every comparisonPeriods times Config.CopyPeriod
+	// (a minute by default), and less often as time passes. Afterward they are compared every provenComparisonPeriods
+	// times Config.CopyPeriod (an hour).
 	comparisonPeriods, provenComparisonPeriods = 12, 720
 	// maxReplicationComparisons is how many deployments may have their data grids compared at the same time.
 	maxReplicationComparisons = 16
@@ -47,7 +48,7 @@ type replication struct {
 	suspected bool
 	// notBefore delays the first comparison for a new deployment.
 	notBefore time.Time
-	// grids holds the process of each unit's data grid, and whether it could be called.
+	// grids holds the id of the process of each unit's data grid, and whether the unit's cluster could be called.
 	grids map[storage.UnitRef]gridState
 	// samples holds the objects that the last comparison saw in each data grid.
 	samples map[storage.UnitRef]copies.GridSample

@@ -25,8 +25,8 @@ type unitMessages struct {
 	failure string
 }
 
-// changesRecord completes a call's result with the retry and deletion state from the cache, and reports whether the
-// result changes the unit's record. The unit's schedule must already have been updated with the result. The caller
+// changesRecord completes a call's result with the retry and deletion state from the unit's schedule, and reports
+// whether the result changes the unit's record. The schedule must already have been updated with the result. The caller
 // holds mu.
 func (t *unitCache) changesRecord(record *model.UnitStatus, o *decision.Result, now, wallClock time.Time) bool {
 	failure := failureKind(o)

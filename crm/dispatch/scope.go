@@ -18,7 +18,7 @@ import (
 )
 
 // scope holds what all components of a run share: the configuration, the clocks, the queues, and the access to the
-// store and the clusters. Its fields never change.
+// store and the clusters. A run is the dispatcher's work in one term as leader. The fields never change.
 type scope struct {
 	cfg     Config
 	timing  *schedule.Timing
@@ -35,8 +35,8 @@ type scope struct {
 // now returns the time to record. It is wall-clock time and may jump.
 func (s *scope) now() time.Time { return s.deps.Now().UTC().Round(0) }
 
-// clock returns the monotonic time by which soak times and deadlines are measured. It excludes the time for which the
-// leader's process was stalled.
+// clock returns the monotonic time by which the waits and deadlines of rollouts are measured. It excludes the time for
+// which the leader's process was stalled.
 func (s *scope) clock() time.Time { return time.Now().Add(-s.deps.LeaderLag()) }
 
 // moment returns the current time and a random number, which the pure package schedule cannot obtain itself.
@@ -44,8 +44,8 @@ func moment() schedule.TimeAndJitter {
 	return schedule.TimeAndJitter{Now: time.Now(), Random: rand.Float64()}
 }
 
-// watchLag returns a function that reports whether the leader's process has been stalled for so long since the call of
-// watchLag that this could explain a failed call.
+// watchLag is called before a call to a cluster. The function that it returns reports whether the leader's process has
+// since been stalled for so long that the stall could explain a failure of the call.
 func (s *scope) watchLag() (explains func() bool) {
 	began, before := time.Now(), s.deps.LeaderLag()
 	return func() bool { return s.deps.LeaderLag()-before >= max(time.Second, time.Since(began)/2) }
@@ -61,7 +61,7 @@ func (s *scope) view(ctx context.Context, fn func(storage.Reader) error) (index 
 	return info.Index, err
 }
 
-// readSite returns the record of a cluster's site, or the zero value.
+// readSite returns the stored record of the site with this cluster name, or the zero value if there is none.
 func (s *scope) readSite(ctx context.Context, cluster string) (site storage.Site, err error) {
 	return storage.Query(ctx, s.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (storage.Site, error) {
 		return storage.ReadSite(reader, cluster)
@@ -78,7 +78,7 @@ func (s *scope) capabilitiesOf(cluster string) plan.Capabilities {
 	return view.Capabilities()
 }
 
-// windowOf returns the window of a cluster.
+// windowOf returns a cluster's maintenance window, the time in which its units may be changed.
 func (s *scope) windowOf(cluster string) *model.Window {
 	view, _ := s.deps.Inventory.Cluster(cluster)
 	return model.WindowOf(view.Spec.Window)
@@ -88,8 +88,9 @@ func (s *scope) windowOf(cluster string) *model.Window {
 // Kubernetes.
 const maxPollsPerSecond = 20
 
-// pollInterval returns the time between polls of a running unit that no watch covers. If we have access to its pods,
-// this is a third of the usual interval, because nothing else reports that they are gone.
+// pollInterval returns the time between polls of a running unit that no Kubernetes watch covers. If we have access to
+// the cluster's Kubernetes, this is a third of the usual interval, because only a poll then detects that the unit's
+// pods are gone.
 func (s *scope) pollInterval(cluster string) time.Duration {
 	view, known := s.deps.Inventory.Cluster(cluster)
 	if !known || !view.Capabilities().HasKubernetesAccess() {
@@ -129,7 +130,8 @@ func (s *scope) dataGrid(ctx context.Context, from crm.Origin, unit model.UnitSt
 	return grid, nil
 }
 
-// notesOf returns the notes (crm.Note) in a cluster that name a deployment as the owner of their unit.
+// notesOf returns the notes of a deployment's units in a cluster. A note (crm.Note) is metadata on a unit in Kubernetes
+// that names the unit's deployment.
 func (s *scope) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string, owner kube.ClaimOwner) ([]crm.Note, error) {
 	notes, err := kubernetes.UnitNotes(ctx, crm.Origin{Term: s.deps.Fence(cluster, s.term), Deployment: key}, class)
 	if crm.IsForbidden(err) {

@@ -18,7 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// searches finds the units and the claims that new or restored deployments already have.
+// searches finds the units and the PersistentVolumeClaims that new or restored deployments already have in the
+// clusters, but that no record mentions.
 type searches struct {
 	*scope
 	notes *noteIndex
@@ -40,15 +41,16 @@ type search struct {
 	claimMade time.Time
 }
 
-// maxFound limits how many units of one deployment are adopted from one cluster. A rollout leaves at most two.
+// maxFound limits how many units of one deployment are adopted from one cluster. Normally there are at most two: the
+// old and the new unit of a rollout.
 const maxFound = 8
 
 // maxConcurrentSearches is how many clusters one search queries concurrently.
 const maxConcurrentSearches = 8
 
-// seek looks for the units and the claim that a new deployment already has, and for the units that a
-// restored one got after its backup. It returns true while the search is in progress; nothing is
-// planned until then. When the search ends, it queues the deployment again.
+// seek looks for the units and the claim that a new deployment already has. For a deployment that was restored from a
+// backup, it looks for the units that were created after that backup. It returns true while the search is in progress;
+// nothing is planned until the search ends and queues the deployment again.
 func (x *searches) seek(ctx context.Context, s decision.Stored) (bool, error) {
 	d := s.Deployment
 	mayLackRecords := decision.IsNew(d) && len(s.Units) == 0 || s.WasRestored()
@@ -57,7 +59,7 @@ func (x *searches) seek(ctx context.Context, s decision.Stored) (bool, error) {
 		return false, nil
 	}
 	// Wait for the inventory, so that each cluster that was registered before the deployment has begun its first
-	// listing of notes.
+	// listing of notes. A note is metadata on a unit in Kubernetes that names the unit's deployment.
 	waitCtx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
 	if err := x.deps.Inventory.WaitFor(waitCtx, s.Index); err != nil {
@@ -102,9 +104,9 @@ func (x *searches) search(ctx context.Context, s decision.Stored, k *search) {
 	x.queue.Add(s.Deployment.Key)
 }
 
-// searchIn reports the units of a deployment that exist in a cluster now. It does not rely on the note index, because a
-// unit may have been deleted since it was listed. An unreachable cluster is searched again before anything is deployed
-// there.
+// searchIn passes to observe each unit of a deployment that exists in a cluster now. It does not rely on noteIndex,
+// because a unit may have been deleted since it was listed. An unreachable cluster is skipped, and is searched before
+// anything is deployed there.
 func (x *searches) searchIn(ctx context.Context, d model.Deployment, cluster string) {
 	kubernetes := x.kubernetesOf(cluster)
 	if kubernetes == nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// runStoreWatch watches the store and queues the deployments that change, until ctx ends. If the watch fails, a resync
-// makes up for the missed events.
+// runStoreWatch watches the store and queues the deployments that change, until ctx ends. If the watch fails, a resync,
+// which queues every deployment, makes up for the missed events.
 func (r *run) runStoreWatch(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := r.watchStore(ctx)
@@ -49,8 +49,8 @@ func (r *run) watchStore(ctx context.Context) error {
 	}
 }
 
-// queueChanged queues the deployments affected by events. The deployments of changed packages are looked up
-// in one view, once per package, because thousands of packages may change at once.
+// queueChanged queues the deployments affected by events. The deployments of changed packages are looked up in one read
+// transaction, once per package, because thousands of packages may change at once.
 func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
 	packages := map[string]struct{}{}
 	for _, event := range events {
@@ -119,7 +119,7 @@ func (r *run) runResync(ctx context.Context) {
 	}
 }
 
-// resyncPage is the number of keys read per view, so that no view stays open long.
+// resyncPage is the number of keys read per read transaction, so that no transaction stays open long.
 const resyncPage = 1000
 
 // resync queues every deployment.

@@ -8,16 +8,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lateCall is how long after an API request the resulting CRM calls still join its trace. Later calls, such as for a
-// lost unit, get their own traces.
+// lateCall is how long after an API request the resulting CRM calls still join the request's trace. Later calls, such
+// as one that redeploys a lost unit, get their own traces.
 const lateCall = time.Hour
 
 func isLate(d model.Deployment, now time.Time) bool {
 	return d.UpdatedAt != nil && now.Sub(*d.UpdatedAt) > lateCall
 }
 
-// trace starts the span of a call, and passes it to the CRM instead of the request's span. It
-// returns nil for calls that are not traced, and for polls of running units, which go on forever.
+// trace starts the span of a call to a CRM, and makes the call carry that span instead of the span of the API request
+// that caused it. It returns nil for calls that are not traced, and for polls of running units, which go on forever.
 func (x caller) trace(c *unitCall) *tracing.Span {
 	if x.deps.Tracer == nil || tracing.TraceIDOf(c.from.TraceParent) == "" {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 // makeVerifyCall finds out what a cluster runs under a record's id, and which other units of the deployment it runs.
-// The other units matter because a release that replaced the data grid has created a unit with another id. The recorded
-// unit would then merely seem lost.
+// The other units matter if the record is out of date, as after a restore: a later release may have replaced the unit
+// by one with another id. The recorded unit would then wrongly seem lost.
 func makeVerifyCall(ctx context.Context, cluster crm.ClusterAccess, c unitCall) decision.Result {
 	id := cmp.Or(c.record.CRMID, c.record.ID)
 	seen := &decision.UnitObservation{NoKubernetesAccess: cluster.Kubernetes == nil}

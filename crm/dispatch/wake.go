@@ -21,7 +21,7 @@ type clusterUpdate struct {
 	// came and went mean that the cluster was added or removed. This affects deployments that
 	// target it.
 	came, went bool
-	// document means that a field used for planning changed.
+	// document means that the cluster's stored document, which planning uses, has changed.
 	document bool
 	// returned means that the cluster may be called or used again.
 	returned bool
@@ -66,8 +66,8 @@ func reachDiffers(a, b model.ClusterHealth) bool {
 func (r *run) clusterChanged(c inventory.Change) {
 	news := classifyClusterChange(c)
 	r.mu.Lock()
-	// A flapping cluster does not change any condition of a deployment, but a rollout must still learn whether the
-	// cluster is offline.
+	// A cluster that keeps going offline and online changes no condition of a deployment, so outages.follow does not
+	// report it. But a rollout must still learn whether the cluster is offline.
 	news.reach = r.outages.follow(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
 		r.planner.outdateAll()
@@ -124,8 +124,8 @@ func (r *run) wakeThere(cluster string) {
 	}
 }
 
-// wakeFormer queues the deployments that had units in a removed cluster. A forced removal also
-// deletes the unit records, so only this run still knows those deployments.
+// wakeFormer queues the deployments that had units in a removed cluster. A forced removal also deletes the unit
+// records, so only the leader's in-memory state still knows those deployments.
 func (r *run) wakeFormer(cluster string) {
 	var former []string
 	r.mu.Lock()
@@ -198,8 +198,8 @@ func (r *run) clusterReturned(cluster string) {
 	}
 }
 
-// wakeWanting queues the deployments that would use another cluster if they could, or that could
-// not be recorded.
+// wakeWanting queues the deployments that would use another cluster if they could, and those whose last reconcile
+// failed.
 func (r *run) wakeWanting() {
 	r.mu.Lock()
 	wanting := slices.Collect(maps.Keys(r.wanting))
@@ -211,7 +211,7 @@ func (r *run) wakeWanting() {
 }
 
 // wants returns two facts about a deployment. another means that it would use another cluster if it could. soon means
-// that the obstacle may disappear without any change to a cluster, so planning must be retried on a timer.
+// that whatever prevents this may disappear without any change to a cluster, so planning must be retried on a timer.
 func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bool) {
 	if desired.Deleting {
 		return false, false
@@ -227,8 +227,8 @@ func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bo
 	return another, soon
 }
 
-// noteWants remembers whether a deployment would use another cluster if it could. It returns when to
-// plan it again even without a change, or 0 for never.
+// noteWants remembers whether a deployment would use another cluster if it could. It returns the time after which to
+// plan the deployment again even if nothing changes, or 0 for never.
 func (r *run) noteWants(key string, desired status.Desired, d decision.Decision) time.Duration {
 	another, soon := wants(desired, d.Observed)
 	r.mu.Lock()

@@ -11,7 +11,7 @@ import (
 
 // This file passes the events of the clusters' Kubernetes watches on to the call schedules of the units.
 
-// newInspector returns the part of a run that watches and inspects its units.
+// newInspector returns the component that watches and inspects the units while this node is the leader.
 func (r *run) newInspector() *inspection.Inspector {
 	cfg := inspection.Config{
 		Delay: r.cfg.InspectDelay, Interval: r.cfg.WatchedPollInterval, StableAfter: r.cfg.BackoffMax, ForbiddenDelay: r.cfg.RefusedRetryInterval,
@@ -26,8 +26,9 @@ func (r *run) newInspector() *inspection.Inspector {
 	})
 }
 
-// VolumesChanged schedules a status call for each unit of a cluster, because a guard there has changed its report about
-// a volume. No Kubernetes watch shows such a change. VolumesChanged does not block.
+// VolumesChanged schedules a status call for each unit of a cluster. It is called when a guard there, the sidecar in a
+// data grid's pod, has changed its report about the volume. No Kubernetes watch shows such a change. VolumesChanged
+// does not block.
 func (d *Dispatcher) VolumesChanged(cluster string) {
 	if r := d.running(); r != nil {
 		for _, unit := range r.inspector.UnitsIn(cluster) {
@@ -45,7 +46,8 @@ func (r *run) onUnitChanged(unit inspection.UnitKey) {
 	}
 }
 
-// watchChanged resumes polling the units of a cluster, because its watch has begun or ended and may have missed events.
+// watchChanged resumes polling the units of a cluster, because the cluster's Kubernetes watch has begun or ended, and
+// events may have been missed.
 func (r *run) watchChanged(cluster string, units []inspection.UnitKey) {
 	event := schedule.WatchChanged{PollInterval: r.pollInterval(cluster)}
 	for _, unit := range units {

@@ -28,8 +28,8 @@ func (x *records) recordDecisions(ctx context.Context, g decision.Group, decisio
 	return nil
 }
 
-// record commits a command on behalf of this leader run. A conflict means that a deployment or
-// the leader has changed, so the deployments must be reconciled again.
+// record commits a Raft command with this leader's term. A conflict means that a deployment or the leader has changed,
+// so the deployments must be reconciled again.
 func (x *records) record(ctx context.Context, w decision.Write) error {
 	ctx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
@@ -47,9 +47,9 @@ func (x *records) record(ctx context.Context, w decision.Write) error {
 	return nil
 }
 
-// returnTo carries out a rollback: it replaces the members' deployment documents with earlier ones. The decision is
-// already recorded, so the next leader carries it out if this one does not. It never overwrites a change that a user
-// made in the meantime.
+// returnTo carries out a rollback: it replaces the document of each deployment in g with an earlier one. The decision
+// to roll back is already recorded, so the next leader carries it out if this one does not. returnTo never overwrites a
+// change that a user made in the meantime.
 func (x *records) returnTo(ctx context.Context, g decision.Group, decisions []decision.Decision) error {
 	var puts []storage.Command
 	for i := range g {
@@ -80,10 +80,10 @@ func (x *records) returnTo(ctx context.Context, g decision.Group, decisions []de
 	return nil
 }
 
-// recognize compares a watch event with this leader's last write for the deployment. known means that this write was
-// accepted with the event's generation, so the leader has already seen that desired state. ours means that, in
-// addition, the leader made the change itself or has already acted on it. The log index alone cannot tell, because one
-// log entry may hold several changes.
+// recognize compares an event of the store's watch with this leader's last write for the same deployment. known means
+// that the deployment has the same generation in both, so the leader has already seen that desired state. ours means
+// that, in addition, the leader made the change itself or has already acted on it. The log index alone cannot tell,
+// because one log entry may hold several changes.
 func (x *records) recognize(event storage.Event) (known, ours bool) {
 	if event.Type != storage.EventPut {
 		return false, false

@@ -12,7 +12,7 @@ import (
 
 // findings are the differences between a CRM's list and the recorded units, each sorted by id.
 type findings struct {
-	// missing are accepted units that are not in the list.
+	// missing are the units that the CRM had accepted, but that are not in its list.
 	missing []inventory.UnitRef
 	// ended are units that the list shows as deleted or terminated.
 	ended []inventory.UnitRef
@@ -63,9 +63,9 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 	return f
 }
 
-// better reports whether record takes precedence over than, another CRM record of the same unit. A CRM may still list
-// what it ran earlier under the unit's id. A record that is not deleted or terminated wins. On a tie, the record whose
-// id is stored in our unit record wins.
+// better reports whether record takes precedence over the parameter than, if the CRM lists both for the same unit. That
+// happens if it still lists something that it ran earlier under the unit's id. A record that is not deleted or
+// terminated wins. On a tie, the record whose id is stored in our unit record wins.
 func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
 	if ended := unitphase.Gone(record.Status.Condition); ended != unitphase.Gone(than.Status.Condition) {
 		return !ended
@@ -106,7 +106,7 @@ func (f *findings) note(record model.DeploymentRecord) {
 	}
 }
 
-// byID indexes units by both of their ids.
+// byID indexes units both by our id and by the CRM's id.
 func byID(units []inventory.UnitRef) map[string]inventory.UnitRef {
 	ids := make(map[string]inventory.UnitRef, len(units))
 	for _, unit := range units {

@@ -28,12 +28,13 @@ type comparer struct {
 
 	// absent counts the consecutive checks in which a unit was missing or had ended.
 	absent map[string]int
-	// orphans is keyed by the id under which each unit was requested.
+	// orphans holds the listed units that have no record, keyed by the id under which each was requested.
 	orphans map[string]*orphan
-	// shown and shownForeign are this cluster's contributions to the gauges of orphans and of foreign units.
+	// shown and shownForeign are this cluster's contributions to the gauges of orphans and of foreign units, which
+	// another program created.
 	shown, shownForeign int64
-	// kept means that the cluster has too many orphans to remove them safely. keptBefore means that this leader has
-	// already reported that once.
+	// kept means that the cluster has too many orphans to remove them safely, and that an event has reported this.
+	// keptBefore means that this leader has already reported it once.
 	kept, keptBefore bool
 	// clock is a monotonic clock for measuring durations.
 	clock func() time.Time
@@ -50,7 +51,7 @@ func newComparer(c *Controller, name string, term uint64) *comparer {
 	}
 }
 
-// fence returns the value to send to the CRM instead of the term.
+// fence returns the fencing token to send to the cluster's CRM, which Deps.Fence derives from the leader's Raft term.
 func (l *comparer) fence() uint64 { return l.deps.Fence(l.name, l.term) }
 
 // checkSoon requests an early check. It may be called from any goroutine.
@@ -122,7 +123,7 @@ func (l *comparer) checkOnce(ctx context.Context) (unproven bool) {
 	l.failing = false
 	l.deps.Sink.PollUnits(l.name, false)
 	// Wait for the inventory to catch up. A unit is recorded before any call creates it, so the inventory then knows
-	// every unit that we may have put into the list.
+	// every listed unit that this control plane has just created.
 	if err := l.catchUp(ctx, storage.Stale); err != nil {
 		return false
 	}
@@ -188,9 +189,9 @@ func (l *comparer) catchUp(ctx context.Context, how storage.Consistency) error {
 // maxConcurrentQueries is how many units of one cluster are queried by name concurrently.
 const maxConcurrentQueries = 4
 
-// handleAbsent handles units that are missing from the list or listed as ended. It reports whether
-// one of them needs another check to confirm it. Both cases are counted together, because a CRM may
-// forget an ended unit between two checks.
+// handleAbsent handles units that are missing from the CRM's list, or listed as ended (deleted or terminated). It
+// reports whether one of them needs another check to confirm it. Both cases share one counter, because a CRM may forget
+// an ended unit between two checks.
 func (l *comparer) handleAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
 	absent := map[string]int{}
 	var group errgroup.Group

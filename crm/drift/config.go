@@ -8,14 +8,14 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 )
 
-// OrphanPolicy says what to do about units that a CRM holds but that have no record.
+// OrphanPolicy says what to do about orphans, the units that a CRM holds but that have no record.
 type OrphanPolicy string
 
 const (
 	// OrphanReport only reports orphans, and leaves them running.
 	OrphanReport OrphanPolicy = "report"
-	// OrphanAdopt reconciles the deployments of the unit's class, so that a deployment that wants
-	// exactly this unit takes it over. It reports the units that remain unknown.
+	// OrphanAdopt reconciles the deployments of an orphan's class, so that a deployment that wants exactly this unit
+	// takes it over. The orphans that no deployment takes over are reported.
 	OrphanAdopt OrphanPolicy = "adopt"
 	// OrphanRemove deletes orphans after OrphanGrace. Do not use it with CRMs that also serve another oprc-pm control
 	// plane: its units look like orphans here.

@@ -96,7 +96,8 @@ func (d Deps) withCallbacks() Deps {
 	return d
 }
 
-// Controller checks all clusters while its node is the leader.
+// Controller periodically compares the units that each cluster's CRM lists with the unit records, while this node is
+// the leader.
 type Controller struct {
 	cfg      Config
 	deps     Deps

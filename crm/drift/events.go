@@ -10,7 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// These are the reasons of the events that this package records. Each event is about the cluster that holds the units.
+// These are the reasons of the events that this package records. Most are about orphans, the units that a CRM holds but
+// that have no record. Each event is about the cluster that holds the units.
 const (
 	ReasonOrphanFound   = "OrphanFound"
 	ReasonOrphanRemoved = "OrphanRemoved"

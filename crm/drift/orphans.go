@@ -21,8 +21,8 @@ type orphan struct {
 	// told means that an event has reported the orphan. woken means that the deployments that may want to adopt it were
 	// queued.
 	told, woken bool
-	// elsewhere is the other cluster for which the unit is recorded, if any. Both names then lead
-	// to the same CRM, and the unit is in use, not an orphan.
+	// elsewhere is the other cluster for which the unit is recorded, if any. Both cluster names then lead to the same
+	// CRM, so the unit is in use, and not really an orphan.
 	elsewhere string
 }
 
@@ -39,7 +39,8 @@ const (
 
 // handleOrphans handles the listed units that are not recorded for this cluster; recorded is the number of recorded
 // units. It reports whether one of the unrecorded units needs another check. Foreign units, whose ids do not have our
-// format, are only reported: the legacy package manager may have left them, or another client runs them.
+// format, are only reported: they may belong to the legacy package manager that oprc-pm replaces, or to another client
+// of the CRM.
 func (l *comparer) handleOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
 	defer l.showOrphans()
 	all := slices.Concat(unknown, foreign)
@@ -101,8 +102,8 @@ func (l *comparer) noteOrphans(unknown []model.DeploymentRecord) (proven []model
 	return proven
 }
 
-// offer queues the deployments that may want an orphan, once. It returns false if there is nothing
-// to do.
+// offer queues the deployments that may want to adopt an orphan, and reports whether it did. It does so only once for
+// each orphan, and never for a unit that is recorded for another cluster.
 func (l *comparer) offer(ctx context.Context, record model.DeploymentRecord) bool {
 	o := l.orphans[unitID(record)]
 	if o.woken || o.elsewhere != "" {
@@ -113,9 +114,9 @@ func (l *comparer) offer(ctx context.Context, record model.DeploymentRecord) boo
 	return true
 }
 
-// clean removes the orphans whose grace period is over, but only those that this control plane is
-// known to have created since its last restore: another control plane at the same CRM uses ids of the same form. It
-// reports whether more orphans are waiting to be removed.
+// clean removes the orphans whose grace period is over, but only those that this control plane is known to have created
+// since its state was last restored. The id alone does not prove that, because another control plane that uses the same
+// CRM creates ids of the same form. clean reports whether more orphans are waiting to be removed.
 func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.DeploymentRecord, recorded int) (others bool) {
 	orphans := slices.DeleteFunc(slices.Clone(proven), func(record model.DeploymentRecord) bool {
 		return l.orphans[unitID(record)].elsewhere != ""
@@ -145,8 +146,9 @@ func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.
 	return others
 }
 
-// lastRestore returns the newest restore of the control plane's state. Units whose records that restore dropped must
-// not be removed as orphans: no user chose to delete them, and they may be the only units that serve a class.
+// lastRestore returns the newest restore of the control plane's state. A restore drops the records of units that were
+// created after the backup. Those units must not be removed as orphans: no user chose to delete them, and they may be
+// the only units that serve a class.
 func (l *comparer) lastRestore(ctx context.Context) (restored storage.Restored, err error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
@@ -157,8 +159,8 @@ func (l *comparer) lastRestore(ctx context.Context) (restored storage.Restored, 
 	return restored, err
 }
 
-// remove deletes an orphan from its cluster, unless it has been recorded in the meantime. That can
-// also happen during the call: ids follow from content, so a deployment may start to want exactly
+// remove deletes an orphan from its cluster, unless the orphan has been recorded in the meantime. It can also be
+// recorded during the delete call: a unit's id is derived from what it runs, so a deployment may start to want exactly
 // this unit. The dispatcher is then told that the unit is lost, and deploys it again.
 func (l *comparer) remove(ctx context.Context, client crm.Client, record model.DeploymentRecord) {
 	unit := unitID(record)
@@ -190,8 +192,8 @@ func (l *comparer) remove(ctx context.Context, client crm.Client, record model.D
 	}
 }
 
-// recorded returns the control plane's records of a CRM's unit in this cluster. The consistency how determines whether
-// they include everything committed on this node, or on any node.
+// recorded returns the control plane's records of a CRM's unit in this cluster. With how set to storage.Stale they
+// include everything committed on this node, and with storage.Linearizable everything committed on any node.
 func (l *comparer) recorded(ctx context.Context, how storage.Consistency, record model.DeploymentRecord) ([]inventory.UnitRef, error) {
 	if err := l.catchUp(ctx, how); err != nil {
 		return nil, err

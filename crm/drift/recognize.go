@@ -9,9 +9,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// recognize passes to the dispatcher each orphan whose note (crm.Note) names a deployment of this control plane. The
-// dispatcher records it as a unit of that deployment, even if the deployment is placed elsewhere, so that its objects
-// are kept or moved. recognize returns the other orphans.
+// recognize looks at the orphans in proven, which are units that the CRM holds but that have no record. If an orphan's
+// note (crm.Note, metadata in Kubernetes) names a deployment of this control plane, recognize passes the orphan to the
+// dispatcher. The dispatcher records it as a unit of that deployment, even if the deployment is placed elsewhere, so
+// that its objects are kept or moved. recognize returns the other orphans.
 func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
 	kubernetes := crm.AccessOf(client).Kubernetes
 	if kubernetes == nil || len(proven) == 0 {
@@ -39,7 +40,8 @@ func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []mo
 	return strangers
 }
 
-// deployed reports whether a deployment with this key exists, and may have a unit in the cluster.
+// deployed reports whether a deployment with this key exists, and may have a unit in the cluster. At an untrusted site,
+// only a deployment that refers to that site may have one.
 func (l *comparer) deployed(ctx context.Context, key string) (exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()

@@ -12,8 +12,8 @@ import (
 const metricsRetryInterval = 10 * time.Minute
 
 // reportListed passes a cluster's list of records to Deps.OnRecordsListed. If the CRM serves the units' metrics
-// separately from the records, reportListed first fetches and adds them. The result of that request does not affect the
-// findings.
+// separately from the records, reportListed first fetches and adds them. A failure of that request does not affect
+// drift detection.
 func (l *comparer) reportListed(ctx context.Context, client crm.Client, records []model.DeploymentRecord) {
 	defer func() { l.deps.OnRecordsListed(l.name, records) }()
 	measurer, ok := client.(crm.MetricsClient)

@@ -9,8 +9,8 @@ import (
 
 // Config tunes failover.
 type Config struct {
-	// Toleration is how long a cluster must be unhealthy before deployments leave it. It is the
-	// default for deployments that opted in without their own value.
+	// Toleration is how long a cluster must be unhealthy before deployments leave it. It applies to deployments that
+	// have enabled failover without setting a toleration of their own.
 	Toleration time.Duration
 	// MaxEvictionsPerMinute limits how many deployments are moved per minute, both away and back. A
 	// tenth of all deployments may move at once, but never more than this limit.
@@ -22,13 +22,13 @@ type Config struct {
 	BrakeHoldOff time.Duration
 	// MinLostTime is the minimum time that a cluster must be lost before deployments leave it, regardless of the
 	// toleration. It is long enough to notice other clusters that were lost at the same moment. NewLeaderDelay is how
-	// long a new leader must watch the clusters before it moves deployments based on an earlier leader's records. Both
-	// follow from the probe settings, see health.Config.
+	// long a new leader must watch the clusters before it moves deployments based on the health that an earlier leader
+	// recorded. Both are derived from the settings for health probes, see health.Config.
 	MinLostTime, NewLeaderDelay time.Duration
 	// SiteProbeLag is added to MinLostTime if there are sites, because sites are probed less often than other clusters.
 	SiteProbeLag time.Duration
-	// RetryInterval is the delay before the dispatcher is asked again for a move that it has not
-	// made, for example because no cluster was eligible.
+	// RetryInterval is the delay before a move is requested again if the dispatcher, which carries out moves, has not
+	// made it, for example because no cluster was eligible.
 	RetryInterval time.Duration
 	// SettleDelay is how long changes are collected before a decision, so that clusters lost
 	// together are seen together.

@@ -30,7 +30,8 @@ type Inventory interface {
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
 
-// Mover carries out decisions. Both methods only queue a request and may be called repeatedly.
+// Mover carries out failover's decisions; the dispatcher implements it. Both methods only queue a request and may be
+// called repeatedly.
 type Mover interface {
 	// Evict asks a deployment to leave a cluster, if it fits elsewhere.
 	Evict(deployment, cluster, reason, message string)
@@ -72,7 +73,7 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
-// run is the state of one leader run.
+// run is the state of one call of Run, which lasts for one Raft term in which this node is the leader.
 type run struct {
 	*Controller
 	term  uint64
@@ -84,12 +85,14 @@ type run struct {
 	// The fields below are used only by the goroutine that runs decideUntil.
 	begun  time.Time
 	memory Memory
-	// inherited holds, by cluster, the start time of a status that began before this node started to watch.
+	// inherited holds, by cluster, when the cluster's current health status began. It only has clusters whose status
+	// began before this node started to watch.
 	inherited map[string]statusStart
 	// waiting and drains are Decisions.Waiting and Drains of the previous round.
 	waiting map[string]int
 	drains  map[string]Drain
-	// drained holds, by cluster, what has been reported about the end of each drain in progress.
+	// drained holds, for each cluster that is being drained, which event about the drain's completion has been recorded
+	// so far.
 	drained map[string]drainReport
 	// unwritten holds the events that are not recorded yet. sending is how many of them, from the front, belong to the
 	// store request with the id requestID. That request is retried until it succeeds.
@@ -195,8 +198,8 @@ func (r *run) decideUntil(ctx context.Context) {
 	}
 }
 
-// decide runs one round: gather facts, decide, record events, act. It returns the latest time for
-// the next round, or zero to wait for the next change.
+// decide runs one round: gather facts, decide, record events, act. It returns the time by which the next round must
+// run, or zero if the next round can wait for a change.
 func (r *run) decide(ctx context.Context) time.Time {
 	state, views := r.gatherState()
 	state.RareProbes = r.deps.ProbesRarely != nil && r.deps.ProbesRarely()

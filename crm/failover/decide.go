@@ -45,11 +45,13 @@ type round struct {
 	in  State
 	now time.Time
 	out Decisions
-	// leaving and returning are the moves that are due.
+	// leaving holds the evictions that are due. returning holds the readmissions that are due; a readmission lets a
+	// deployment use a cluster again that it had to leave.
 	leaving, returning []move
-	// wanted is the set of places that appear in the list leaving.
+	// wanted is the set of (deployment, cluster) pairs that have an eviction in r.leaving.
 	wanted map[Place]bool
-	// evictionsBlocked means that the brake is on, or would be on if the currently suspect clusters were lost.
+	// evictionsBlocked means that the brake (see updateBrake) is on, or would be on if the suspect clusters, whose
+	// probes have just begun to fail, were counted as lost.
 	evictionsBlocked bool
 }
 
@@ -61,14 +63,14 @@ type move struct {
 	due     time.Time
 }
 
-// minBrakeClusters is the minimum number of clusters for the brake to apply. With fewer clusters, a deployment in a
-// lost cluster has at most one other cluster to go to. It is then protection enough that the planner does not move a
-// deployment if no cluster fits.
+// minBrakeClusters is the minimum number of clusters for the brake to apply. The brake stops evictions while most
+// clusters look lost. With fewer clusters, a deployment in a lost cluster has at most one other cluster to go to, and
+// the planner already leaves a deployment where it is if no other cluster fits. That is enough protection.
 const minBrakeClusters = 3
 
-// updateBrake turns the brake on as soon as most clusters look lost, and releases it after BrakeHoldOff. Each returning
-// cluster restarts that wait: after an outage clusters return one by one, and the late ones must not be emptied
-// meanwhile.
+// updateBrake turns on the brake, which stops evictions, as soon as most clusters look lost. It releases the brake once
+// most have looked alive for BrakeHoldOff. Each returning cluster restarts that wait: after an outage clusters return
+// one by one, and the late ones must not be emptied meanwhile.
 func (r *round) updateBrake() {
 	suspects := 0
 	for _, cluster := range r.in.Clusters {
@@ -152,9 +154,9 @@ func (r *round) evaluateEviction(d Deployment, place Place, cluster Cluster) {
 	r.leaving = append(r.leaving, m)
 }
 
-// noteDrain adds a deployment in a draining cluster to the progress of the drain. The deployment counts as staying if
-// it was asked to leave, the dispatcher had time to respond, and no other cluster is eligible. Otherwise it counts as
-// leaving.
+// noteDrain counts a deployment in the progress report (Drain) of the draining cluster that it is placed in. The
+// deployment counts as staying if it was asked to leave, the dispatcher had time to respond, and no other cluster is
+// eligible. Otherwise it counts as leaving.
 func (r *round) noteDrain(d Deployment, place Place) {
 	drain := r.out.Drains[place.Cluster]
 	ask, asked := r.in.Memory.Requested[place]
@@ -168,8 +170,8 @@ func (r *round) noteDrain(d Deployment, place Place) {
 	r.out.Drains[place.Cluster] = drain
 }
 
-// confirmed returns when this leader will itself have seen a cluster's status for long enough, if
-// the status does not change.
+// confirmed returns the earliest time at which this leader may act on a cluster's current status: the status must have
+// lasted for MinLostTime, and this leader must have watched the clusters for NewLeaderDelay.
 func (r *round) confirmed(cluster Cluster) time.Time {
 	return later(cluster.Since.Add(r.cfg.MinLostTime), r.in.WatchingSince.Add(r.cfg.NewLeaderDelay))
 }
@@ -205,8 +207,8 @@ func (r *round) evaluateReturn(d Deployment, avoided model.AvoidedCluster) {
 	r.returning = append(r.returning, m)
 }
 
-// withdraw cancels requests that are no longer due because the cluster returned, the deployment
-// opted out, or the brake came on.
+// withdraw cancels requested evictions that are no longer due because the cluster recovered, the deployment disabled
+// failover, or the brake came on. It also forgets the requests that have been carried out.
 func (r *round) withdraw() {
 	r.wanted = map[Place]bool{}
 	for _, m := range r.leaving {
@@ -295,8 +297,9 @@ func (r *round) split(moves []move) (first, again []move) {
 // firstResponseTimeout is how long to wait for the result of a first request.
 const firstResponseTimeout = 2 * time.Second
 
-// responseTimeout returns how long to wait for the result of a request. The first wait is short, because
-// the dispatcher may have started a moment after us and missed the request.
+// responseTimeout returns how long to wait for the dispatcher to carry out a requested move. The first wait is short,
+// because on a new leader the dispatcher may have started a moment after the failover controller and missed the
+// request.
 func (c Config) responseTimeout(ask MoveRequest) time.Duration {
 	if ask.IsRetry {
 		return c.RetryInterval

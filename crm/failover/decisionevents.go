@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// decisionEvents returns the events for what a decision has changed: the brake was applied or released, deployments
-// start to leave a cluster, or they no longer need to leave it.
+// decisionEvents returns the events for what a decision has changed: the brake, which stops evictions while most
+// clusters look lost, was applied or released; deployments start to leave a cluster; or they no longer need to leave
+// it.
 func (r *run) decisionEvents(ctx context.Context, in State, d Decisions, views map[string]inventory.ClusterView) []model.Event {
 	var events []model.Event
 	switch before, after := in.Memory.Brake.On, d.Memory.Brake.On; {

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deployments holds what failover needs to know about all deployments; a watch keeps it up to date.
-// Deployments that have no place and avoid no cluster are omitted.
+// deployments holds what failover needs to know about all deployments; a watch keeps it up to date. A deployment is
+// omitted if it is placed in no cluster and has not had to leave (does not "avoid") any cluster.
 type deployments struct {
 	store   Store
 	timeout time.Duration
@@ -20,7 +20,8 @@ type deployments struct {
 	// mu guards the fields below.
 	mu    sync.Mutex
 	table *table
-	// troubled means that the last call of concerned named a cluster or returned a deployment.
+	// troubled means that the last call of concerned was given at least one unhealthy or draining cluster, or returned
+	// at least one deployment.
 	troubled bool
 }
 
@@ -29,7 +30,7 @@ type table struct {
 	byKey    map[string]Deployment
 	placed   int
 	avoiding map[string]bool
-	// placedOn maps a cluster to the deployments with a place there.
+	// placedOn maps a cluster to the deployments that are placed in it.
 	placedOn map[string]map[string]bool
 }
 
@@ -41,9 +42,8 @@ func newDeployments(store Store, timeout time.Duration) *deployments {
 	return &deployments{store: store, timeout: timeout, table: newTable()}
 }
 
-// follow loads all deployments, then calls loaded, and keeps them up to date
-// until ctx ends or the watch does. changed is called after each change that can affect a
-// decision, and must not block.
+// follow loads all deployments, calls loaded, and then keeps the table up to date until ctx or the store's watch ends.
+// changed is called after each change that can affect a decision, and must not block.
 func (d *deployments) follow(ctx context.Context, loaded, changed func()) error {
 	// Start the watch first, so that it includes changes made during loading. At worst they are
 	// applied twice.
@@ -72,11 +72,12 @@ func (d *deployments) follow(ctx context.Context, loaded, changed func()) error 
 	}
 }
 
-// loadPage is the number of deployments read per view, so that no view stays open long.
+// loadPage is the number of deployments read in one read transaction (Store.View), so that no transaction stays open
+// long.
 const loadPage = 500
 
-// load reads all deployments, page by page. The old table stays until it is done, so that an unread
-// deployment does not look deleted.
+// load reads all deployments into a new table, page by page. The old table stays in use until all are read, so that an
+// unread deployment does not look deleted.
 func (d *deployments) load(ctx context.Context) error {
 	fresh := newTable()
 	prefix := []byte(storage.DeploymentPrefix)
@@ -123,8 +124,8 @@ func (d *deployments) view(ctx context.Context, fn func(storage.Reader) error) e
 	return err
 }
 
-// conditionPlanned and reasonStranded are how the dispatcher says that a
-// deployment cannot leave a cluster that it should leave.
+// The dispatcher gives a deployment a condition with the type conditionPlanned and the reason reasonStranded if the
+// deployment should leave a cluster but fits nowhere else.
 const (
 	conditionPlanned = "Planned"
 	reasonStranded   = "Stranded"

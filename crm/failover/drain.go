@@ -11,12 +11,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// drainPollInterval is the poll interval for a drain that only waits for units to be removed. This package
-// gets no notification of their removal.
+// drainPollInterval is how often a cluster's drain is checked once all its deployments have been moved and only their
+// old units remain to be removed. This package gets no notification of that removal.
 const drainPollInterval = 2 * time.Second
 
-// drainReport is what was reported about the end of a drain, for one version of the cluster's
-// document. The message is empty if nothing was reported.
+// drainReport holds the message of the event that reported a drain as complete, or "" if there is no such event yet.
+// version is the resource version of the cluster's document for which this is known.
 type drainReport struct {
 	version uint64
 	message string
@@ -65,9 +65,9 @@ func drainMessage(cluster string, staying []string) string {
 		model.Counted(len(staying), "deployment"), cluster, model.NameList(staying))
 }
 
-// lastDrainReport returns what this or an earlier leader reported about the end of the current drain,
-// ignoring events from before it began. It reads the events again if the cluster's document has
-// changed, since this may be a new drain.
+// lastDrainReport returns what this or an earlier leader reported about the end of a cluster's current drain, ignoring
+// events from before the drain began. It reads the events again if the cluster's document has changed, since a new
+// drain may have been requested.
 func (r *run) lastDrainReport(ctx context.Context, view inventory.ClusterView) (told drainReport, known bool) {
 	name, version := view.Spec.Name, view.Spec.ResourceVersion
 	if told, known = r.drained[name]; known && told.version == version {

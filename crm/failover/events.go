@@ -83,8 +83,9 @@ func newest(ctx context.Context, store Store, cluster string, accept func(model.
 	return found, exists, err
 }
 
-// restoreMemory rebuilds from the store the Memory that a new leader starts with. The newest brake event shows whether
-// the brake is on, and the moves of the last minute are deducted from the budget.
+// restoreMemory rebuilds from the store the Memory that a new leader starts with. The newest ReasonBraked or
+// ReasonResumed event shows whether evictions are stopped (Brake). The evictions of the last minute are deducted from
+// the rate limit for moves (Budget).
 func (r *run) restoreMemory(ctx context.Context) (Memory, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()

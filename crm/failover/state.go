@@ -17,8 +17,8 @@ type State struct {
 	PlacedCount int
 	// WatchingSince is when this leader started to watch the clusters.
 	WatchingSince time.Time
-	// RareProbes means that the leader was busy, and so may have probed all clusters at the longer interval that is
-	// meant for sites.
+	// RareProbes means that the leader was busy, and so may have probed the health of all clusters as rarely as it
+	// normally probes only sites.
 	RareProbes bool
 	// Memory is the state that the previous decision has passed on.
 	Memory Memory
@@ -49,8 +49,8 @@ func (c Cluster) lost() bool {
 // Deployment holds the fields of a deployment that decisions use.
 type Deployment struct {
 	Key string
-	// Failover means that the deployment opted in. Toleration is its own value; nil means the
-	// configured default.
+	// Failover means that the deployment has enabled failover. Toleration is how long one of its clusters may be
+	// unhealthy before the deployment leaves it; nil means the configured default.
 	Failover   bool
 	Toleration *time.Duration
 	// Stranded means that the deployment was asked to leave a cluster, but no other cluster is eligible.
@@ -60,24 +60,25 @@ type Deployment struct {
 	Avoided []model.AvoidedCluster
 }
 
-// Place is a deployment in a cluster.
+// Place identifies the placement of one deployment in one cluster.
 type Place struct{ Deployment, Cluster string }
 
 // Memory is the state that one decision passes to the next. A new leader builds it from the replicated state, see
 // restoreMemory.
 type Memory struct {
 	Brake Brake
-	// Budget is how many moves are still allowed.
+	// Budget is the rate limit for moves, and holds how many are still allowed.
 	Budget Budget
-	// Requested holds the moves that were requested from the dispatcher, and that it has not recorded yet.
+	// Requested holds the moves that the dispatcher was asked to make, and that do not show in the stored deployments
+	// yet.
 	Requested map[Place]MoveRequest
 }
 
 // Brake holds back evictions while most clusters look lost.
 type Brake struct {
 	On bool
-	// ClearSince is the time since which most clusters look alive again and no further cluster has
-	// returned. It is zero while most look lost.
+	// ClearSince is when the wait for releasing the brake began. The wait begins when most clusters look alive again,
+	// and starts over whenever another cluster returns. ClearSince is zero while most clusters look lost.
 	ClearSince time.Time
 	// Lost is how many clusters looked lost at the last decision. If the number falls, a cluster has returned, and
 	// ClearSince starts over.
@@ -91,7 +92,8 @@ type Budget struct {
 	At time.Time
 }
 
-// MoveRequest records that the dispatcher was asked for an eviction or a readmission.
+// MoveRequest records that the dispatcher was asked to move a deployment off a cluster (an eviction), or to let it use
+// the cluster again (a readmission).
 type MoveRequest struct {
 	At time.Time
 	// IsReadmission is true for a readmission and false for an eviction.

@@ -20,7 +20,7 @@ import (
 
 const crdtMapType = 1
 
-// EncodeObject returns the protobuf message with the entries and triggers of an object.
+// EncodeObject returns the protobuf message with the entries and triggers of a data grid's object.
 func EncodeObject(o model.Object) (message []byte) {
 	if o.Triggers != nil {
 		message = AppendText(message, 3, EncodeTriggers(o.Triggers))
@@ -70,7 +70,7 @@ func appendItem(message []byte, number protowire.Number, key string, value []byt
 	return AppendText(AppendText(message, 1, key), 2, value)
 }
 
-// ErrTooManyEntries is the error of ReadObject for an object that exceeds its limit.
+// ErrTooManyEntries is the error of ReadObject for an object that has more entries than fit in maxBytes.
 var ErrTooManyEntries = errors.New("the object has too many entries")
 
 // ReadObject decodes the response of a data grid's Get call. The values of the returned object share memory with

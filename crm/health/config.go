@@ -9,7 +9,7 @@ import (
 
 // Config tunes probing and the circuit breakers.
 type Config struct {
-	// Interval is the time between probes of one cluster. The jitter is 10%.
+	// Interval is the time between health probes of one cluster. The jitter is 10%.
 	Interval time.Duration
 	// Timeout limits one probe, including the client's retries.
 	Timeout time.Duration
@@ -22,8 +22,8 @@ type Config struct {
 	// FailureThreshold is the number of failures in a row that makes a cluster
 	// Unhealthy and opens its circuit.
 	FailureThreshold int
-	// OpenTimeout is how long a circuit stays open before the next probe. It doubles up to
-	// RetryTimeout while probes fail. If RetryTimeout is smaller, it does not grow.
+	// OpenTimeout is how long a circuit stays open before the next probe. The wait doubles up to RetryTimeout while
+	// probes fail. If RetryTimeout is smaller than OpenTimeout, the wait does not grow.
 	OpenTimeout  time.Duration
 	RetryTimeout time.Duration
 	// MaxOpenInterval limits the time between probes of an open circuit, so that a recovery is noticed. It overrides
@@ -61,7 +61,8 @@ func DefaultConfig() Config {
 func (c Config) SiteInterval() time.Duration { return 5 * c.Interval }
 
 // SiteGracePeriod is how long a site that does not answer stays Degraded before it becomes Unhealthy, counted from its
-// first failed probe. An agent needs up to 30 s to notice that its control plane node has stopped answering.
+// first failed probe. It gives the site's agent time to reconnect: an agent needs up to 30 s to notice that the control
+// plane node that it is connected to has stopped answering.
 func (c Config) SiteGracePeriod() time.Duration { return min(15*c.Interval, 45*time.Second) }
 
 // SiteProbeLag is how much longer it can take to notice that a site has stopped answering than for another cluster,
@@ -71,9 +72,9 @@ func (c Config) SiteProbeLag() time.Duration { return (c.SiteInterval() - c.Inte
 // retryAfter returns the delay before a failed probe is retried.
 func (c Config) retryAfter() time.Duration { return min(c.RetryAfter, c.Interval) }
 
-// MaxDetectionTime returns the longest time until two consecutive probes have finished, counted from the start of a
-// leader run or from when a cluster stops answering. It is the sum of the jittered interval before the first probe, the
-// delay before the retry, the retry's timeout, a margin, and the time to record the result.
+// MaxDetectionTime returns the longest time until two consecutive probes of a cluster have finished, counted from when
+// this node becomes the leader or from when the cluster stops answering. It is the sum of the jittered interval before
+// the first probe, the delay before the retry, the retry's timeout, a margin, and the time to record the result.
 func (c Config) MaxDetectionTime() time.Duration {
 	retry := c.retryAfter()
 	first := c.Interval + c.Interval/10
@@ -82,8 +83,8 @@ func (c Config) MaxDetectionTime() time.Duration {
 }
 
 // MaxDetectionSkew applies when several clusters fail at the same moment. It returns the longest time from when the
-// first is found lost until all others are at least suspect. It subtracts the probes that the first cluster needed to
-// reach FailureThreshold, with refused connections counting double.
+// first is marked Unhealthy until all others are at least marked Degraded. That is MaxDetectionTime minus the shortest
+// time in which the first cluster can reach FailureThreshold, given that a refused connection counts as two failures.
 func (c Config) MaxDetectionSkew() time.Duration {
 	retries := max((c.FailureThreshold+1)/2, min(confirmations, c.FailureThreshold)) - 1
 	return max(c.MaxDetectionTime()-time.Duration(retries)*9*c.retryAfter()/10, c.Timeout)

@@ -12,10 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ObserveTermResult receives the result of a CRM call that carried a term. began is when the call started, shown is the
-// term that it carried, and changes is whether it was meant to change something. From such results the monitor learns
-// whether the CRM accepts this control plane's terms. It does not block, and has no effect on a node that is not the
-// leader.
+// ObserveTermResult receives the result of a CRM call that carried a term. The term is a fencing token: a CRM refuses
+// calls with a lower term than the highest it has seen. began is when the call started, shown is the term that it
+// carried, and changes is whether it was meant to change something. From such results the monitor learns whether the
+// CRM accepts this control plane's terms. It does not block, and has no effect on a node that is not the leader.
 func (m *Monitor) ObserveTermResult(cluster string, began time.Time, shown uint64, changes bool, err error) {
 	r := m.running.Load()
 	if r == nil || m.deps.FenceIdentity == nil {
@@ -55,8 +55,8 @@ func termSaltOf(self string) uint64 {
 	return uint64(h.Sum32() & 0xffff)
 }
 
-// applyTermResponse processes a CRM's response to the term of a call that started at began. If the cluster has switched
-// to another CRM since, a late response from the previous one is ignored.
+// applyTermResponse processes whether a CRM accepted or refused the term of a call that started at began. If the
+// cluster has switched to another CRM since, a late response from the previous CRM is ignored.
 func (r *run) applyTermResponse(cluster string, began time.Time, a termResponse) healthChange {
 	a.self, a.own = r.m.deps.FenceIdentity(r.term)
 	a.salt = termSaltOf(a.self)
@@ -79,11 +79,12 @@ func (r *run) applyTermResponse(cluster string, began time.Time, a termResponse)
 	return n
 }
 
-// alias looks for another cluster that points to the same CRM as e, and returns its term base (the offset that we add
-// to our term), or nil. Two clusters point to the same CRM if they have the same address, or if the CRM has seen
-// exactly the term that we send only to the other cluster. This happens while a cluster is renamed, and the two must
-// not fence each other off. A match with a base of 0 is no proof: a control plane that was restored from the same
-// backup starts at the same term, and the CRM may have accepted the term from that control plane.
+// alias looks for another cluster that points to the same CRM as e, and returns that cluster's term base (the offset
+// that we add to our term in calls to it), or nil. Two clusters point to the same CRM if they have the same address, or
+// if the CRM has seen exactly the term that we send only to the other cluster. This happens while a cluster is renamed,
+// and calls for one name must not make the CRM refuse calls for the other. Equal terms are no proof if the base is 0:
+// another control plane that was restored from the same backup starts at the same term, and may have sent it to the
+// CRM.
 func (r *run) alias(e *entry, a termResponse) *uint64 {
 	for _, other := range r.entries {
 		fence := other.state.fence()
@@ -113,8 +114,8 @@ func (r *run) requireTermTest(e *entry) {
 // testTerm sends a test request to find out whether a CRM accepts our terms, if that is in doubt. The first test
 // carries a much lower term than later calls will. If the CRM refuses it, the CRM has served another control plane,
 // whose terms may be as high as ours now or soon. If we may have called the CRM before, the test carries our term minus
-// one instead. The term is always derived from the recorded fence; otherwise a deposed leader could lock out its
-// successor.
+// one instead. The term is always derived from the fence in the store (the record of which control plane the CRM obeys,
+// and with which term base), not from the one in memory; otherwise a deposed leader could lock out its successor.
 func (r *run) testTerm(ctx context.Context, e *entry) {
 	r.mu.Lock()
 	name, fence, asks, former := e.state.name, e.fence, e.state.testPending && !e.fencePending(), e.state.calledBeforeFence
@@ -170,8 +171,8 @@ func (r *run) sendTerm(ctx context.Context, name string, shown uint64) error {
 	return err
 }
 
-// useRecordedFence copies the fence from a cluster's recorded health into its entry. From then on, calls may carry
-// terms that are based on this fence.
+// useRecordedFence copies the fence (which control plane the CRM obeys, and with which term base) from a cluster's
+// recorded health into its entry. From then on, calls may carry terms that use this base.
 func (r *run) useRecordedFence(e *entry, recorded model.ClusterHealth) {
 	raising := e.fencePending()
 	e.fence = model.ClusterFence{}
@@ -183,14 +184,16 @@ func (r *run) useRecordedFence(e *entry, recorded model.ClusterHealth) {
 	}
 }
 
-// fencePending reports whether a new term base or fence holder still has to be recorded. Calls wait until it is
-// recorded, or the next leader would mistake their terms for those of another control plane.
+// fencePending reports whether the fence in memory has a term base or a holder (the control plane that the CRM obeys)
+// that is not in the store yet. Calls wait until it is stored, or the next leader would mistake their terms for those
+// of another control plane.
 func (e *entry) fencePending() bool {
 	fence := e.state.fence()
 	return fence.Holder != e.fence.Holder || fence.Base != e.fence.Base
 }
 
-// callable reports whether calls may be made.
+// callable reports whether the cluster's CRM may be called: the circuit is closed, and neither a test of our term nor a
+// write of the fence is pending.
 func (e *entry) callable() bool {
 	// An outdated agent still passes requests to Kubernetes, for its upgrade. So a deletion would stop half way.
 	return e.state.allowed() && !e.held && !e.fencePending() && e.state.raw.reason != model.ReasonAgentOutdated

@@ -84,7 +84,7 @@ func (m *monitorMetrics) showVitals(cluster string, v *model.SiteVitals) {
 	}
 }
 
-// hide removes the metrics that show published.
+// hide removes a cluster's gauges, which the show method has created.
 func (m *monitorMetrics) hide(cluster string) {
 	m.showVitals(cluster, nil)
 	m.set.UnregisterMetric(statusName(cluster))

@@ -39,8 +39,8 @@ type Deps struct {
 	// OnSettingDetected is called when a probe detects a setting that belongs in the cluster's document: the
 	// CRM speaks gRPC, or its Kubernetes is accessible. It must not block. May be nil.
 	OnSettingDetected func(cluster string)
-	// VolumesChanged is called when a guard at a site reports a change in the state of its data grid's volume. It must
-	// not block. May be nil.
+	// VolumesChanged is called when a guard (the sidecar in a data grid's pod) at a site reports a change in the state
+	// of the data grid's volume. It must not block. May be nil.
 	VolumesChanged func(cluster string)
 	// Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing about
 	// the site, for example because a transfer saturates its link. If Agent is nil, sites are probed like other
@@ -48,8 +48,9 @@ type Deps struct {
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// AllUpgraded returns an error while some node runs the previous release. It may be nil.
 	AllUpgraded func() error
-	// FenceIdentity returns how CRMs identify this control plane: its name, and its term before the cluster's recorded
-	// offset (the term base) is added. If it is nil, the monitor does not track terms.
+	// FenceIdentity returns how this control plane identifies itself to CRMs, given the leader's Raft term. self is its
+	// name. own is its fencing term; a call carries that term plus an offset that is recorded for each cluster. If
+	// FenceIdentity is nil, the monitor does not track whether CRMs accept our terms.
 	FenceIdentity func(term uint64) (self string, own uint64)
 	Logger        *slog.Logger // may be nil
 	Metrics       *metrics.Set // may be nil
@@ -58,7 +59,8 @@ type Deps struct {
 	// Lag returns the total time for which this node has been too overloaded to run its goroutines on time
 	// (lag.Meter.Total). If it is nil, the lag is taken to be 0.
 	Lag func() time.Duration
-	// Busy reports whether many calls wait in the leader's queue. It must not block. May be nil.
+	// Busy reports whether the leader has a long queue of calls to CRMs waiting. Healthy clusters are then probed less
+	// often. It must not block. May be nil.
 	Busy func() bool
 }
 
@@ -67,11 +69,13 @@ type Monitor struct {
 	cfg     Config
 	deps    Deps
 	metrics *monitorMetrics
-	// running is the active run; nil on a node that is not the leader.
+	// running is the state of the current call of Run, which lasts for one term as the leader. It is nil on a node that
+	// is not the leader.
 	running atomic.Pointer[run]
 	// postponed is when a probe was last postponed because Deps.Busy returned true, or nil.
 	postponed atomic.Pointer[time.Time]
-	// learned holds the leader's vitals of all sites, as last passed to LearnVitals, or nil.
+	// learned holds the vitals (disk usage, clock offset and pod evictions) of all sites, as a follower last got them
+	// from the leader through LearnVitals, or nil.
 	learned atomic.Pointer[map[string]*model.SiteVitals]
 }
 

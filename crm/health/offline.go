@@ -14,8 +14,8 @@ const (
 )
 
 // offlineStart returns what would keep a site's classes from starting without the uplink, or nil if that is unknown.
-// inspected holds the obstacles that the leader has found outside the units. It is nil before the first inspection, and
-// the recorded obstacles are then kept.
+// inspected holds the site-wide obstacles, which belong to no single unit, from this leader's inspection of the site.
+// If inspected is nil, this leader has not inspected the site yet, and the obstacles in the recorded health are kept.
 func (m *Monitor) offlineStart(cluster string, inspected *model.OfflineStart) *model.OfflineStart {
 	view, _ := m.deps.Inventory.Cluster(cluster)
 	if inspected == nil {

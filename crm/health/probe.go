@@ -71,7 +71,7 @@ func (m *Monitor) fetchHealth(ctx context.Context, client crm.Client, timeout ti
 
 // hedgedProbe is like probe, but sends a second probe in parallel if the first is not answered soon. So one lost packet
 // does not make a cluster look lost, and if the cluster is really down, both probes have failed by the first one's
-// timeout. One response is enough.
+// timeout. An answer to either probe counts as success.
 func (m *Monitor) hedgedProbe(ctx context.Context, cluster model.Cluster) observation {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -119,8 +119,8 @@ func explainProbe(err error) (o outcome, reason, message string) {
 	return missed, ReasonProbeFailed, message
 }
 
-// explainCall turns the outcome of a dispatcher call into an observation. It returns false if the
-// outcome says nothing about the cluster.
+// explainCall turns the outcome of a regular call to a CRM (one by the dispatcher, not a probe) into an observation. It
+// returns false if the outcome says nothing about the cluster.
 func explainCall(err error) (observation, bool) {
 	o := observation{call: true}
 	var call *crm.CallError

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Allow reports whether a cluster may be called now: its circuit is closed, and the term to send is
-// known. While the circuit is half open, only probes are sent. Allow returns true for a cluster
+// Allow reports whether a cluster's CRM may be called now: its circuit breaker is closed, and the fencing term that
+// calls must carry is known. While the circuit is half open, only probes are sent. Allow returns true for a cluster
 // that is not watched, and on a node that is not the leader.
 func (m *Monitor) Allow(cluster string) bool {
 	r := m.running.Load()
@@ -21,8 +21,8 @@ func (m *Monitor) Allow(cluster string) bool {
 	return e == nil || e.callable()
 }
 
-// Report receives the result of a call that Allow permitted; nil means that it was answered.
-// Refusals count as answers too. It does not block.
+// Report receives the result of a call that Allow permitted. err is nil if the call succeeded. An error with which the
+// CRM rejects the call also shows that the CRM is alive. Report does not block.
 func (m *Monitor) Report(cluster string, err error) {
 	r := m.running.Load()
 	if r == nil {
@@ -67,10 +67,10 @@ func (m *Monitor) ProbeSoon(cluster string) {
 	}
 }
 
-// Refresh probes a cluster now, on any node, and returns the result of that one probe, without
-// damping or history. On the leader it counts like any other probe, unless it fails right after
-// another probe. Errors: not_found, or unavailable if ctx ended before the response. A CRM that
-// does not answer is a result, not an error.
+// Refresh probes a cluster now, on any node, and returns the health that this one probe suggests, regardless of earlier
+// probes. On the leader the result also updates the cluster's state like any other probe, unless it is a failure right
+// after another probe. Errors: not_found, or unavailable if ctx ended before the response. A CRM that does not answer
+// is a result, not an error.
 func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHealth, error) {
 	view, known := m.deps.Inventory.Cluster(cluster)
 	if !known {
@@ -115,8 +115,8 @@ func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHea
 	return s.health, nil
 }
 
-// refreshed processes a probe that a user requested, and returns the cluster's live health if it is
-// watched.
+// refreshed processes a probe that a user requested. If the leader watches the cluster, it returns the cluster's health
+// in memory, which may be newer than the recorded health.
 func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth, n healthChange, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,10 +135,10 @@ func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth
 	return e.state.health, n, true
 }
 
-// View completes a cluster's recorded health for readers, with the newest vitals and the time at which the cluster last
-// answered. The leader knows that time after its first probe; until then it marks the health as stale. Other nodes
-// estimate the time: a cluster that is recorded as answering must have answered the leader's last probe. lastContact is
-// how long ago this node heard from the leader; a negative value means never.
+// View completes a cluster's recorded health for readers, with a site's newest vitals (such as disk usage) and the time
+// at which the cluster last answered. The leader knows that time after its first probe; until then it marks the health
+// as stale. Other nodes estimate the time: a cluster that is recorded as answering must have answered the leader's last
+// probe. lastContact is how long ago this node heard from the leader; a negative value means never.
 func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth {
 	seen := recorded.LastSeen
 	if learned := m.learned.Load(); learned != nil && recorded.Agent != nil {
@@ -162,8 +162,8 @@ func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact
 	return recorded
 }
 
-// liveHealth returns a cluster's health in memory, and whether it was probed in this run. watched is
-// false if the run does not know the cluster.
+// liveHealth returns a cluster's health in memory, and whether the cluster was probed in this run (this node's current
+// term as the leader). watched is false if the run does not know the cluster.
 func (r *run) liveHealth(cluster string) (health model.ClusterHealth, asked, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

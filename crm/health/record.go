@@ -26,7 +26,8 @@ const (
 	retryMax = 5 * time.Second
 )
 
-// runRecorder records what changed, until ctx ends or the term is over.
+// runRecorder writes changes of cluster health, and their events, to the store until ctx ends or this node's term as
+// the leader is over.
 func (r *run) runRecorder(ctx context.Context) {
 	for wait.On(ctx, r.record) {
 		// Wait for further changes, because clusters often change together.
@@ -47,8 +48,9 @@ func (r *run) runRecorder(ctx context.Context) {
 	}
 }
 
-// keepOlderEvents has the store keep older events, before the connections of a large fleet push them out. If that fails,
-// the next events try again.
+// keepOlderEvents tells the store to retain older events, if it needs to be told. Otherwise the many events that a
+// large fleet causes when its clusters connect would push the older ones out of the store. After a failure, this is
+// tried again with the next batch of events.
 func (r *run) keepOlderEvents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.m.cfg.StoreTimeout)
 	defer cancel()
@@ -82,8 +84,8 @@ func (r *run) batch() *storage.RecordClusterHealth {
 		}
 		delete(r.dirty, name)
 		state := &r.entries[name].state
-		// A cluster with an event is always written. Its status may have returned to the recorded one, but Since has
-		// changed.
+		// A cluster with an event is always written. Its status may have changed and then returned to the recorded one,
+		// but the time at which the status began (Since) is new.
 		if significant(state.recorded, state.health) || told[name] {
 			command.Clusters = append(command.Clusters, storage.NamedHealth{Name: name, Health: state.health})
 			obstacles += len(cmp.Or(state.health.OfflineStart, &model.OfflineStart{}).Obstacles)
@@ -96,9 +98,8 @@ func (r *run) batch() *storage.RecordClusterHealth {
 	return &command
 }
 
-// commit proposes a command until it is known to be applied. It always uses the same id, so the
-// command is applied once. It returns false if the run or its term is over, so that recording
-// should stop.
+// commit proposes a command until it is known to be applied. It always uses the same id, so the command is applied
+// once. It returns false if ctx has ended or there is a newer leader, so that recording should stop.
 func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) bool {
 	req := storage.Request{Command: command, ID: rand.Text(), LeaderTerm: r.term}
 	for retries := 0; ; retries++ {

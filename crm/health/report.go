@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Limits for data from a CRM, because it ends up in the replicated log.
+// Length limits for strings in a CRM's health report, because they end up in the replicated log.
 const (
 	maxName    = 253
 	maxVersion = 100
@@ -70,7 +70,7 @@ func printable(text string, most int) string {
 	}, strings.ToValidUTF8(text, ""))
 }
 
-// assess returns the verdict that one answered probe suggests.
+// assess returns the verdict (a status with a reason and a message) that one answered probe suggests.
 func assess(cfg Config, report model.ClusterHealth, took time.Duration) verdict {
 	explain := func(otherwise string) string {
 		return cmp.Or(report.Message, otherwise)
@@ -124,8 +124,8 @@ func significant(recorded, now model.ClusterHealth) bool {
 		len(vitalEvents(recorded.Vitals, now.Vitals, "")) > 0
 }
 
-// saysWhatToDo reports whether the message for a reason names something that an operator must fix
-// on the nodes.
+// saysWhatToDo reports whether the health message that comes with this reason names something that an operator must fix
+// on the control plane's nodes.
 func saysWhatToDo(reason string) bool {
 	return reason == ReasonNoClient || reason == crm.ReasonNoKubernetes
 }

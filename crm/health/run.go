@@ -24,8 +24,8 @@ type run struct {
 	// inherited is how many clusters there were when the run began.
 	inherited int
 	schedule  schedule
-	// dirty holds the clusters whose health may differ from the recorded health. events holds the events that wait to
-	// be recorded with them.
+	// dirty holds the clusters whose health may differ from the recorded health. events holds the events that will be
+	// written to the store together with that health.
 	dirty  map[string]bool
 	events []model.Event
 
@@ -75,7 +75,7 @@ func (r *run) follow(change inventory.Change) {
 	}
 }
 
-// followed does the work of follow, and reports whether calls are allowed again.
+// followed does the work of follow, and reports whether calls to the cluster were blocked and are now allowed again.
 func (r *run) followed(change inventory.Change) (admitted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,14 +118,15 @@ func (r *run) renewed(cluster string) {
 	}
 }
 
-// renew probes e at once, and accepts the first response without confirmation.
+// renew probes a cluster at once after its settings have changed. The status from the first response is accepted
+// without the usual confirmation by a second probe.
 func (r *run) renew(e *entry) {
 	e.state.settingsChanged, e.state.tries = true, 0
 	r.probeNow(e)
 }
 
-// introduce starts to watch a cluster. If it is already watched but nothing has been observed yet,
-// it uses the newer record.
+// introduce starts to watch a cluster, with its recorded health as the initial state. If the cluster is already watched
+// (e is not nil) but no probe or call has been observed yet, the state is rebuilt from view, which is newer.
 func (r *run) introduce(e *entry, view *inventory.ClusterView) *entry {
 	name := view.Spec.Name
 	if e == nil {
@@ -159,8 +160,9 @@ func sameTime(a, b *time.Time) bool {
 	return a.Equal(*b)
 }
 
-// sameCRM reports whether two documents lead to the same CRM in the same way. A cluster without a
-// protocol is probed at once, to detect it.
+// sameCRM reports whether two versions of a cluster's document lead to the same CRM with the same connection settings.
+// Asking for the protocol to be detected counts as a change, so that the cluster is probed at once and the probe
+// detects it.
 func sameCRM(a, b model.Cluster) bool {
 	return a.BaseURL == b.BaseURL && a.Protocol == b.Protocol && a.Detects(model.DetectedProtocol) == b.Detects(model.DetectedProtocol) && a.ManagedBy == b.ManagedBy &&
 		reflect.DeepEqual(a.Auth, b.Auth) && reflect.DeepEqual(a.TLS, b.TLS)
@@ -191,7 +193,8 @@ func (r *run) forget(name string) {
 	}
 }
 
-// forgetAll removes the run's metrics, which would otherwise outlive its goroutines.
+// forgetAll ends the run and drops all its clusters. This removes their metrics, which would otherwise remain after
+// this node has lost the leadership.
 func (r *run) forgetAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -201,7 +204,7 @@ func (r *run) forgetAll() {
 	}
 }
 
-// runScheduler starts probes when they are due, until ctx ends. wg counts them.
+// runScheduler starts probes when they are due, until ctx ends. Their goroutines are added to wg.
 func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
 	for ctx.Err() == nil {
 		// Use a new timer instead of resetting one. A reset makes the Go runtime scan all of its timers, and there are
@@ -218,8 +221,8 @@ func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// beginDue starts the probes that are due and returns how long to wait for the next. A negative
-// value means until woken.
+// beginDue starts the probes that are due and returns how long to wait for the next. A negative value means to wait for
+// a signal on r.wake.
 func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -355,7 +358,7 @@ func (m *Monitor) announce(n healthChange) {
 	}
 }
 
-// report processes the result of a dispatcher call.
+// report processes the result of a regular call to a CRM (one by the dispatcher, not a probe).
 func (r *run) report(cluster string, o observation) (n healthChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -365,7 +368,8 @@ func (r *run) report(cluster string, o observation) (n healthChange) {
 	}
 	n = r.take(e, o)
 	if n.opened && e.queue != nil {
-		// The circuit was opened by calls: leave the CRM alone for a while.
+		// Failed calls, not probes, have opened the circuit breaker. Postpone the next probe too, to leave the CRM
+		// alone for a while.
 		r.plan(e, delay(r.m.cfg, &e.state))
 	}
 	return n

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// entry is one cluster of a run; the run's mutex guards it.
+// entry is what the monitor keeps about one cluster during a run, which is one term as the leader. The run's mutex
+// guards it.
 type entry struct {
 	spec  model.Cluster
 	state state
@@ -22,24 +23,27 @@ type entry struct {
 	queue    *queue
 	position int
 	again    bool
-	// held blocks calls until the CRM has been tested for whether it accepts our terms. fence is the CRM's recorded
-	// fence; calls also wait while it differs from the fence in memory.
+	// held blocks calls until a test request has shown whether the CRM accepts our fencing terms. fence is the stored
+	// record of which control plane the CRM obeys, and which offset we add to our term for it. Calls also wait while
+	// fence differs from the one in state, which is not stored yet.
 	held  bool
 	fence model.ClusterFence
 	// changed means that the cluster's settings have changed, and its new client may not exist yet.
 	changed bool
-	// moved is the latest time at which calls may have switched to the cluster's current CRM.
+	// moved is when the cluster's connection settings or its client last changed. A call that began earlier may have
+	// gone to a different CRM.
 	moved time.Time
-	// absent counts the consecutive times that no client was found. begun is when the last probe
+	// absent counts the consecutive probes that found no CRM client for the cluster. begun is when the last probe
 	// started.
 	absent int
 	begun  time.Time
-	// vitalsAsked is when the site was last asked for its vitals. guards is the digest of the guards' reports in the
-	// last answer.
+	// vitalsAsked is when the site was last asked for its vitals (such as disk usage and clock offset). guards is a
+	// hash of what the site's guards, the sidecars in the data grids' pods, reported in the last answer.
 	vitalsAsked time.Time
 	guards      uint64
-	// written holds the write marker of each claim (kube.Vitals.WriteFingerprints) from the last vitals. writtenAt is when those
-	// vitals were requested.
+	// written holds, for each PersistentVolumeClaim, a fingerprint that changes when the data grid writes to the
+	// volume. It comes from the last vitals (kube.Vitals.WriteFingerprints). writtenAt is when those vitals were
+	// requested.
 	written   map[string]string
 	writtenAt time.Time
 }
@@ -125,7 +129,7 @@ func (s *schedule) take(now time.Time) (e *entry, doubtful bool, wait time.Durat
 	return next, doubtful, 0
 }
 
-// done releases a worker.
+// done releases the worker of a finished probe. doubtful is what take returned for that probe.
 func (s *schedule) done(doubtful bool) {
 	s.busy--
 	if doubtful {
@@ -158,9 +162,9 @@ func firstDelay(cfg Config, s *state, clusters int) time.Duration {
 	return rand.N(min(within, cfg.Interval))
 }
 
-// secondDelay returns the time between a run's first and second probe of a cluster. Unlike the
-// first probes, the second ones are spread over the interval. A cluster that did not answer gets
-// the usual delay, so that one glitch at the start does not look like two.
+// secondDelay returns the time between a new leader's first and second probe of a cluster. Unlike the first probes, the
+// second ones are spread over the interval. A cluster that did not answer gets the usual delay, so that one glitch at
+// the start does not look like two.
 func secondDelay(cfg Config, s *state) time.Duration {
 	if s.suspect() {
 		return delay(cfg, s)
@@ -174,8 +178,9 @@ func secondDelay(cfg Config, s *state) time.Duration {
 func delay(cfg Config, s *state) time.Duration {
 	switch agent := s.health.Agent; {
 	case agent != nil && s.circuit == model.CircuitOpen && (!agent.Connected || s.health.IsSilent()):
-		// Keep probing a lost site often. Without a tunnel a probe causes no traffic at the site, and it detects when
-		// the tunnel is back. A silent site must also be probed when its SiteGracePeriod ends.
+		// Keep probing a lost site often. While the site's agent has no tunnel to us, a probe causes no traffic at the
+		// site, and it detects when the tunnel is back. A site that has only just stopped answering must also be probed
+		// when its SiteGracePeriod ends, to mark it Unhealthy on time.
 		return wait.Jitter(min(cfg.Interval, openDelay(cfg, s.tries)), 0.1)
 	case agent != nil && agent.Connected && s.isWell():
 		return wait.Jitter(cfg.SiteInterval(), 0.1)
@@ -187,8 +192,8 @@ func delay(cfg Config, s *state) time.Duration {
 	return wait.Jitter(cfg.Interval, 0.1)
 }
 
-// isWell reports whether the cluster answers, is Healthy, and its access to Kubernetes is known. Such a cluster may be
-// probed less often.
+// isWell reports whether the cluster answers and is Healthy, and we know whether we can access its Kubernetes API. Such
+// a cluster may be probed less often.
 func (s *state) isWell() bool {
 	return !s.suspect() && s.health.Status == model.ClusterHealthy && !s.health.AccessUnknown
 }

@@ -26,9 +26,10 @@ const (
 	ReasonReportedDegraded  = "ReportedDegraded"
 	ReasonReportedUnhealthy = "ReportedUnhealthy"
 	ReasonReportedUnknown   = "ReportedUnknown"
-	// ReasonTermRefused: the CRM refuses our term, usually because another control plane has taken it over.
+	// ReasonTermRefused: the CRM refuses the fencing term in our calls, usually because another control plane has taken
+	// the CRM over.
 	ReasonTermRefused = "TermRefused"
-	// ReasonFlapping: the status changes so often that the worst one is kept.
+	// ReasonFlapping: the status changes so often that the worst recent status is reported instead of the current one.
 	ReasonFlapping = "Flapping"
 )
 
@@ -41,42 +42,44 @@ func needsOperator(reason string) bool {
 	return false
 }
 
-// Constants for the hysteresis. Intervals are multiples of Config.Interval.
+// Constants for damping changes of status. flapWindow and calmAfter are multiples of Config.Interval.
 const (
 	// confirmations is how many consecutive probes must agree before a status is accepted, and how
 	// many must fail before the failures have any effect.
 	confirmations = 2
-	// A cluster is flapping after flapChanges changes of status within flapWindow intervals. For a site, the window is
-	// longer by twice Config.SiteGracePeriod, once for each of the two outages. Flapping ends after calmAfter intervals
-	// without a change.
+	// A cluster is flapping after flapChanges changes of status within flapWindow intervals. Four changes mean two
+	// outages, and each outage of a site takes Config.SiteGracePeriod longer to show, so a site's window is longer by
+	// twice that period. Flapping ends after calmAfter intervals without a change.
 	flapChanges = 4
 	flapWindow  = 30
 	calmAfter   = 15
 )
 
-// state is everything that a run knows about one cluster. It is a value: advance returns the next
-// one.
+// state is everything that the leader knows about one cluster's health. It is treated as a value: the function advance
+// returns the next state.
 type state struct {
 	name string
 	// health is what readers see, and recorded is what the store holds.
 	health, recorded model.ClusterHealth
 
-	// known means that this or an earlier leader has announced the cluster's status.
+	// known means that this or an earlier leader has reached the cluster and recorded an event about its status.
 	known bool
-	// announced is the status in the cluster's last event. No event is recorded while a silent site is within its grace
-	// period.
+	// announced is the status in the cluster's last event. It can lag behind health, because no event is recorded for a
+	// site that has been silent for less than Config.SiteGracePeriod.
 	announced string
 
-	// raw is the verdict before flapping is damped. candidate is the verdict that recent probes
-	// suggest, and seen counts how many in a row did.
+	// raw is the cluster's accepted status, before it is overridden for flapping. candidate is a different status that
+	// recent probes suggest, and seen counts how many probes in a row have suggested it.
 	raw, candidate verdict
 	seen           int
 
-	// probes and calls count consecutive failures; good counts answered probes.
+	// probes and calls count the consecutive failures of probes and of the dispatcher's calls. good counts consecutive
+	// answered probes.
 	probes, calls failureStreak
 	callFailedAt  time.Time
 	good          int
-	// silentSince is when the first probe began that has failed since the last answer, or zero.
+	// silentSince is the start time of the first failed probe after the cluster's last answer. It is zero if no probe
+	// has failed since that answer.
 	silentSince time.Time
 
 	termAcceptance
@@ -96,8 +99,8 @@ type state struct {
 	held    string
 }
 
-// change is a run of consecutive status changes in one direction, for better or for worse. It records the worst status
-// along the way.
+// change is a series of consecutive status changes in one direction, for better or for worse. It records the worst
+// status along the way.
 type change struct {
 	at     time.Time
 	better bool
@@ -112,7 +115,8 @@ func (v verdict) same(other verdict) bool {
 	return v.status == other.status && v.reason == other.reason
 }
 
-// uncertain reports whether nothing was ever learned from the cluster itself.
+// uncertain reports whether the status is Unknown because we have no information from the CRM, and not because the CRM
+// itself reports Unknown.
 func (v verdict) uncertain() bool {
 	return v.status == model.ClusterUnknown && v.reason != ReasonReportedUnknown
 }
@@ -137,7 +141,8 @@ type observation struct {
 	took   time.Duration
 	// absent means that the outcome is unusable because no client was found.
 	absent bool
-	// terms, if not nil, is the CRM's response to a term. The other fields are then unused.
+	// terms, if not nil, says whether the CRM accepted or refused the fencing term of a call. The other fields are then
+	// unused.
 	terms *termResponse
 	// twice means that a second probe was sent while the first was unanswered, and it failed too.
 	twice bool
@@ -150,9 +155,9 @@ type observation struct {
 // failed reports whether the CRM should have answered but did not.
 func (o observation) failed() bool { return o.outcome == missed || o.outcome == refused }
 
-// weight returns how much a failure counts toward the threshold. A refused connection counts
-// double, because it cannot be an overload. A probe that waited long also counts for the probes
-// that would have failed meanwhile.
+// weight returns how much a failure counts toward Config.FailureThreshold. A refused connection counts double, because
+// an overloaded CRM cannot be its cause. A probe that waited long also counts for the probes that would have failed
+// meanwhile.
 func (o observation) weight() int {
 	if o.outcome == refused {
 		return 2
@@ -206,8 +211,8 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 }
 
 // restoreFlapTimer lets a new leader count the time since the last recorded change toward the end of flapping. It takes
-// the recorded LastSeen as the time of that change. Without this, frequent leader changes would keep a healthy cluster
-// at its worst status forever, and deployments would leave it.
+// the recorded LastSeen as the time of that change. Without this, each leader change would restart the wait, so
+// frequent leader changes would keep a healthy cluster at its worst status forever, and deployments would leave it.
 func (s *state) restoreFlapTimer(wall time.Time) {
 	if s.held != "" {
 		last := &s.changes[flapChanges-1]
@@ -219,7 +224,7 @@ func (s *state) restoreFlapTimer(wall time.Time) {
 // event is recorded for that status.
 func (s *state) isQuiet() bool { return s.health.IsSilent() && s.health.Reason == ReasonProbeFailed }
 
-// allowed reports whether calls may be made.
+// allowed reports whether the circuit breaker allows calls to the CRM.
 func (s *state) allowed() bool {
 	return s.circuit != model.CircuitOpen && s.circuit != model.CircuitHalfOpen
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// EventClaimed is the reason of the event that we have taken a CRM over from another control plane, by sending it
-// higher terms.
+// EventClaimed is the reason of the event that we have taken a CRM over from another control plane. Calls to a CRM
+// carry a term as a fencing token, and a CRM refuses terms below the highest that it has seen. So we take it over by
+// sending higher terms.
 const EventClaimed = "ClusterClaimed"
 
 // termAcceptance is the in-memory state of whether a CRM accepts our terms.
@@ -18,11 +19,12 @@ type termAcceptance struct {
 	refusalReason string
 	// checksReads means that the CRM also checks the terms of read-only calls.
 	checksReads bool
-	// testPending means that a request to test our term follows the next answered probe. doubted is the refusal that
-	// the test shall confirm, or nil for the first test.
+	// testPending means that a request to test our term follows the next answered probe. doubted is the earlier refusal
+	// of our term that this test is to confirm, or nil if it is the first test of the CRM.
 	testPending bool
 	doubted     *termResponse
-	// calledBeforeFence means that we called the CRM before any fence was recorded for it.
+	// calledBeforeFence means that we may have called the CRM before any fence was recorded for it. The fence
+	// (model.ClusterFence) records which control plane the CRM obeys, and which offset we add to our term for it.
 	calledBeforeFence bool
 }
 
@@ -46,7 +48,8 @@ type termResponse struct {
 	self string
 	own  uint64
 	// salt is a hash of self that is added when we raise our term, so that two control planes don't arrive at the same
-	// term. This matters because the term identifies clusters that lead to the same CRM, see alias.
+	// term. This matters because we take an equal term as a sign that two of our clusters lead to the same CRM, see
+	// run.alias.
 	salt uint64
 	// address is where the call was sent.
 	address string
@@ -83,9 +86,9 @@ func (s *state) fence() model.ClusterFence {
 }
 
 // takeTerm updates the fence after a CRM has accepted or refused a term. If a CRM that never accepted this control
-// plane refuses it, we were newly installed or restored, and we raise our terms above the highest that the CRM has
-// seen. This happens only once: a later refusal means that we have been replaced ourselves, and two control planes
-// would otherwise outbid each other forever. news is false if nothing was learned.
+// plane refuses the term, this control plane was newly installed or restored, and we raise our terms above the highest
+// that the CRM has seen. This happens only once: a later refusal means that we have been replaced ourselves, and two
+// control planes would otherwise outbid each other forever. news is false if nothing was learned.
 func (s *state) takeTerm(a termResponse, wall time.Time) (events []model.Event, news bool) {
 	before, outranked, doubted := s.fence(), s.refusalReason, s.doubted
 	fence := before
@@ -134,7 +137,7 @@ func (s *state) takeTerm(a termResponse, wall time.Time) (events []model.Event, 
 	return events, true
 }
 
-// obeyed handles a call that the CRM accepted.
+// obeyed handles a call whose term the CRM accepted, and returns the updated fence.
 func (s *state) obeyed(fence model.ClusterFence, a termResponse) model.ClusterFence {
 	moved := fence.Holder == a.self && fence.Address != a.address
 	if a.purpose == purposeChange || s.checksReads || moved {
@@ -181,9 +184,9 @@ func takenOver(seen uint64) string {
 	return fmt.Sprintf("another control plane has taken it over: it has seen term %d", seen)
 }
 
-// withTermRefusal returns the verdict that readers see if the CRM refuses our terms for the given reason. It returns v
-// unchanged if reason is empty or v is worse. The status is Degraded, not Unhealthy: the cluster's units keep running,
-// and no deployment should be moved off it.
+// withTermRefusal returns the health status that readers see if the CRM refuses our terms for the given reason. It
+// returns v unchanged if reason is empty or v is worse than Degraded. The status is Degraded, not Unhealthy: the
+// cluster's units keep running, and no deployment should be moved off it.
 func withTermRefusal(v verdict, reason string) verdict {
 	if reason == "" || severity[v.status] > severity[model.ClusterDegraded] {
 		return v

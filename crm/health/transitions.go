@@ -44,8 +44,8 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 	return s, significant(s.recorded, s.health), events
 }
 
-// becomeUnusable handles a cluster that this node cannot call. That says nothing about the cluster
-// itself, so no failure is counted and no circuit is needed.
+// becomeUnusable handles a cluster that this node cannot call, for example because its settings are missing. That says
+// nothing about the cluster itself, so no failure is counted and the circuit breaker is reset.
 func (s *state) becomeUnusable(o observation, now time.Time) {
 	s.probes, s.calls, s.good = failureStreak{}, failureStreak{}, 0
 	s.circuit, s.silentSince = "", time.Time{}
@@ -117,14 +117,15 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	s.circuit = cmp.Or(s.circuit, model.CircuitClosed)
 }
 
-// takeCall handles the result of a dispatcher call. An answered call shows that the CRM is there,
-// so failed probes alone do not open the circuit. But only probes close it.
+// takeCall handles the result of a regular call to the CRM (one by the dispatcher, not a probe). An answered call shows
+// that the CRM is there, so it resets the failure score: while calls are answered, failed probes do not open the
+// circuit breaker. But only probes close an open circuit.
 func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	if o.outcome == answered {
 		if s.health.LastSeen.IsZero() {
-			// Only a probe finds out whether we have access to the cluster's Kubernetes, and none has been answered
-			// yet. If the planner concluded that there is no access, it would keep a class's objects in memory
-			// permanently, instead of on a volume.
+			// Only a probe finds out whether we have access to the cluster's Kubernetes, and no probe has been answered
+			// yet. So mark the access as unknown. If the planner concluded that there is no access, it would keep a
+			// class's objects in memory permanently, instead of on a volume.
 			s.health.AccessUnknown = true
 		}
 		s.health.LastSeen, s.silentSince = wall, time.Time{}
@@ -177,7 +178,8 @@ func (s *state) open(cfg Config, now time.Time) {
 	s.circuit, s.openedAt, s.good, s.seen = model.CircuitOpen, now, 0, 0
 }
 
-// take makes v the cluster's undamped verdict, and counts a change of status toward flapping.
+// take makes v the cluster's verdict: its status before any override for flapping (see settle). A change of status
+// counts toward flapping.
 func (s *state) take(v verdict, now time.Time) {
 	// A status that an earlier leader pinned because of flapping is not a real verdict, so
 	// replacing it does not count as a change.
@@ -201,7 +203,8 @@ func (s *state) noteChange(status string, now time.Time) {
 	*last = change{now, better, worst}
 }
 
-// settle computes the status that readers see: the verdict, unless it is flapping.
+// settle computes the status that readers see. It is the current verdict (s.raw), except that a flapping cluster, whose
+// status changes too often, is shown with its worst recent status.
 func (s *state) settle(cfg Config, now, wall time.Time) {
 	last, first := s.changes[flapChanges-1].at, s.changes[0].at
 	window := flapWindow * cfg.Interval

@@ -19,7 +19,8 @@ const (
 	// minute, by default.
 	vitalsIntervals = 18
 	// An alarm begins at the From limit, and ends when the value is back at the Until limit. So a value that hovers
-	// around one limit causes no writes. The disk limits are percentages; the kubelet evicts pods at 85 to 95 %.
+	// around one limit causes no writes to the store. The disk limits are percentages; the kubelet evicts pods at 85 to
+	// 95 %.
 	diskLowFrom, diskLowUntil       = 80, 75
 	clockWrongFrom, clockWrongUntil = 5 * time.Minute, 4 * time.Minute
 )
@@ -122,7 +123,7 @@ func (r *run) askVitals(ctx context.Context, e *entry, cluster string) {
 }
 
 // takeVitals stores a site's new vitals, and queues events for the alarms that have begun or ended. It reports whether
-// the report of any guard has changed.
+// any guard (the sidecar in a data grid's pod) reports something different than in the previous vitals.
 func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -158,9 +159,9 @@ func (m *Monitor) Vitals() map[string]*model.SiteVitals {
 	return all
 }
 
-// WriteMarker returns the last write marker that a site has reported for a claim, and when that report was requested.
-// The marker (tunnel.GuardReport.WriteFingerprint) stays the same only while the data grid writes nothing. Only the leader knows
-// it.
+// WriteMarker returns the last write marker that a site has reported for a PersistentVolumeClaim, and when that report
+// was requested. The marker (tunnel.GuardReport.WriteFingerprint) is a fingerprint that stays the same only while the
+// data grid writes nothing to the volume. Only the leader knows it.
 func (m *Monitor) WriteMarker(cluster, claim string) (written string, at time.Time) {
 	if r := m.running.Load(); r != nil {
 		r.mu.Lock()
@@ -172,7 +173,8 @@ func (m *Monitor) WriteMarker(cluster, claim string) (written string, at time.Ti
 	return "", time.Time{}
 }
 
-// LearnVitals stores the result of the leader's Vitals on a follower, so that View can show current values there.
+// LearnVitals is called on a follower with what Monitor.Vitals returned on the leader. It keeps those vitals, so that
+// View can show current values on the follower too.
 func (m *Monitor) LearnVitals(all map[string]*model.SiteVitals) { m.learned.Store(&all) }
 
 // newerVitals returns the newer of two, either of which may be nil.

@@ -20,30 +20,34 @@ const (
 	unwatchedDelays, repeatDelays = 4, 40
 )
 
-// trackedUnit is the state of the inspections of one unit.
+// trackedUnit is the state of the inspections of one unit. An inspection checks whether the cluster's gateway reaches
+// the unit, and whether the unit would start without its site's uplink.
 type trackedUnit struct {
 	// key never changes. name is the unit's kube.RuntimeName.
 	key  UnitKey
 	name string
-	// due is the time of the next inspection, and zero until the unit has run. asked is when a change last triggered an
-	// inspection.
+	// due is the time of the next inspection; it is zero until the unit has been seen running. asked is when a change
+	// last triggered an inspection.
 	due, asked time.Time
 	// process identifies the data grid's process that Observe last saw, so that a restart is noticed.
 	process string
 	// failingSince is when the current series of failed gateway probes began, or zero. isDoubtful means that these
-	// probes were inconclusive.
+	// probes were inconclusive: they showed neither that the gateway reaches the unit nor that it doesn't.
 	failingSince time.Time
 	isDoubtful   bool
-	// gatewayFailure and obstacles are the findings of inspections. Each is nil until this leader has a result for it.
+	// gatewayFailure (why the gateway does not reach the unit) and obstacles (what would keep the unit from starting
+	// offline) are the findings of inspections. Each is nil until this leader has a result for it.
 	gatewayFailure *string
 	obstacles      *[]model.OfflineObstacle
-	// These fields are copied from the unit's record. Findings that equal the recorded ones need no reconcile.
+	// These fields are copied from the unit's stored record. If new findings equal the recorded ones, the deployment
+	// need not be reconciled to store them.
 	isDeleting        bool
 	recordedFailure   string
 	recordedObstacles []model.OfflineObstacle
 }
 
-// follow copies the fields that inspections compare with from the unit's record.
+// follow copies from the unit's stored record the findings that were last recorded, and whether the unit is being
+// deleted.
 func (u *trackedUnit) follow(record *model.UnitStatus) {
 	u.isDeleting, u.recordedFailure, u.recordedObstacles = record.Phase == model.UnitDeleting, record.GatewayFailure, record.OfflineObstacles()
 }
@@ -61,8 +65,8 @@ func (x *Inspector) inspectSoon(w *clusterWatch, u *trackedUnit) {
 	}
 }
 
-// inspectAgain asks for an inspection of a cluster's units that have run: those of one deployment, or all if
-// deployment is "". The caller holds mu.
+// inspectAgain asks for an inspection of those units of a cluster that have been seen running: the units of one
+// deployment, or all if deployment is "". The caller holds mu.
 func (x *Inspector) inspectAgain(w *clusterWatch, deployment string) {
 	for _, u := range w.units {
 		if u.hasRun() && (deployment == "" || u.key.Deployment == deployment) {
@@ -104,7 +108,7 @@ func (x *Inspector) nextInspection(w *clusterWatch) time.Duration {
 }
 
 // dueInspections returns the units to inspect now. It includes units that are almost due, because units that are
-// inspected together share one listing of the platform's pods and one connection to the gateway.
+// inspected together share one listing of the gateway and router pods and one connection to the gateway.
 func (x *Inspector) dueInspections(w *clusterWatch) map[string]*trackedUnit {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -165,8 +169,8 @@ func (x *Inspector) learnFindings(u *trackedUnit, found *kube.Findings) bool {
 	if found != nil {
 		u.obstacles = &found.Obstacles
 	}
-	// Repeat the inspection early after a failure, and while a module is not cached. No watch event tells us when the
-	// agent has fetched a module.
+	// Repeat the inspection early after a failure, and while one of the unit's WebAssembly modules is missing from the
+	// cache of the site's agent. No watch event tells us when the agent has fetched a module.
 	if found == nil || !u.failingSince.IsZero() || slices.ContainsFunc(found.Obstacles, isNotCached) {
 		if due := now.Add(u.pause(now, x.cfg.Delay)); due.Before(u.due) {
 			u.due = due

@@ -16,8 +16,8 @@ import (
 
 // Config holds the intervals of an Inspector.
 type Config struct {
-	// Delay is the time from a change of a unit, the gateway or the router to the inspection of the units. With 0,
-	// nothing is inspected.
+	// Delay is how long an inspection waits after the change that triggered it: a change of a unit, or of the cluster's
+	// gateway or router pods. With 0, nothing is inspected.
 	Delay time.Duration
 	// Interval is the time between inspections while the cluster's watch is connected and nothing changes.
 	Interval time.Duration
@@ -48,7 +48,7 @@ type Deps struct {
 	Interrupted func(cluster string)
 	// FindingsChanged is called when the findings for a unit of the deployment differ from the unit's record.
 	FindingsChanged func(deployment string)
-	// Go starts a goroutine that the owner waits for.
+	// Go starts a goroutine. The Inspector's owner waits for these goroutines when it stops.
 	Go     func(func())
 	Logger *slog.Logger
 }
@@ -63,7 +63,8 @@ func keyOf(record *model.UnitStatus) UnitKey {
 	return UnitKey{record.DeploymentKey, storage.UnitRef{Cluster: record.Cluster, Unit: record.ID}}
 }
 
-// Inspector watches the clusters of the units that it tracks, and inspects those units. Its methods do not block.
+// Inspector watches the clusters of the units that it tracks, and inspects those units: it checks whether the gateway
+// reaches them, and whether they would start without their site's uplink. Its methods do not block.
 type Inspector struct {
 	cfg  Config
 	deps Deps
@@ -79,8 +80,8 @@ func New(cfg Config, deps Deps) *Inspector {
 	return &Inspector{cfg: cfg, deps: deps, watches: map[string]*clusterWatch{}, units: map[UnitKey]*trackedUnit{}}
 }
 
-// Track registers a unit before a call about it starts, and reports whether the watch of its cluster is connected. That
-// watch ends with ctx, or when its last unit is forgotten.
+// Track registers a unit, and reports whether the Kubernetes watch of its cluster is connected. The owner calls it
+// before each CRM call about the unit. The watch ends with ctx, or when Forget was called for the cluster's last unit.
 func (x *Inspector) Track(ctx context.Context, record *model.UnitStatus) (isWatched bool) {
 	key, name := keyOf(record), kube.RuntimeName(cmp.Or(record.CRMID, record.ID))
 	x.mu.Lock()
@@ -120,9 +121,9 @@ func (x *Inspector) UnitsIn(cluster string) []UnitKey {
 	return nil
 }
 
-// Observe receives the result of a status call for a unit. It schedules an inspection if the unit begins to run, or if
-// its data grid has a new process. The first unit that is Running or Down starts the watch of its cluster. A watch is
-// of no use earlier, because units in other phases are polled.
+// Observe receives the status of a unit, as just read from its cluster. It schedules an inspection if the unit begins
+// to run, or if its data grid has restarted. The first unit that is Running or Down starts the watch of its cluster. A
+// watch is of no use earlier, because units in other phases are polled.
 func (x *Inspector) Observe(record *model.UnitStatus, v *unitphase.Verdict) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

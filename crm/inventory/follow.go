@@ -19,15 +19,16 @@ var kinds = []storage.Kind{storage.KindCluster, storage.KindClusterHealth, stora
 // prefixes are the key prefixes under which the documents are stored, in the order of kinds.
 var prefixes = []string{storage.ClusterPrefix, storage.ClusterHealthPrefix, storage.DeploymentPrefix, storage.UnitPrefix}
 
-// pageSize is how many documents are read in one Store.View call, because no view may stay open for long.
+// pageSize is how many documents are read in one Store.View call, because that read transaction must not stay open for
+// long.
 const pageSize = 256
 
-// follow loads the state, publishes it and applies changes until an error occurs. loaded reports
-// whether it got as far as publishing.
+// follow loads the stored documents into a snapshot, publishes it to readers, and applies changes until an error
+// occurs. loaded reports whether it got as far as publishing.
 //
-// The stream is opened before the first page is read, so no change is missed. A page may be newer
-// than the changes that are applied to it afterward. That reverts a document only until the stream
-// has reached the index of the last page, and nothing is published before then.
+// The stream of changes is opened before the first page of documents is read, so no change is missed. A page may be
+// newer than the changes that are applied to it afterward. Such a change reverts a document only until the stream has
+// reached the log index of the last page, and nothing is published before then.
 func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 	watcher, err := i.store.Watch(ctx, storage.WatchOptions{Kinds: kinds})
 	if err != nil {
@@ -91,7 +92,7 @@ func (i *Inventory) pollChanges(ctx context.Context, watcher storage.Watcher) ([
 	return events, index, err
 }
 
-// load reads all documents in pages and returns the index of the last page.
+// load reads all documents in pages, and returns the log index at which the last page was read.
 func (i *Inventory) load(ctx context.Context, s *snapshot) (uint64, error) {
 	var index uint64
 	for n, prefix := range prefixes {

@@ -13,8 +13,8 @@ import (
 // It holds the newest units, at least formerLimit and at most twice as many.
 type former struct {
 	mu sync.Mutex
-	// newest and before map each unit to the last log index at which it is known to have had a record. When newest is
-	// full, it replaces before.
+	// newest and before map each unit to the last log index at which it is known to have had a record. When the map
+	// newest is full, it becomes the map before, and an empty newest is started.
 	newest, before map[string]uint64
 }
 
@@ -47,8 +47,8 @@ func (f *former) note(events []storage.Event) {
 	}
 }
 
-// noteGone remembers the units that are in before, the snapshot of an index, but missing from the
-// reloaded snapshot next.
+// noteGone is called after a reload. It remembers the units that are in the old snapshot (before), which was complete
+// up to the log index, but are missing from the reloaded snapshot (next).
 func (f *former) noteGone(before, next *snapshot, index uint64) {
 	before.units.Scan(func(key string, ref *UnitRef) bool {
 		if _, there := next.units.Get(key); !there {
@@ -58,8 +58,8 @@ func (f *former) noteGone(before, next *snapshot, index uint64) {
 	})
 }
 
-// Recorded reports whether a unit has a record now, or has had one at the log index since or later. It knows only of
-// the records that were removed after this node started, and only of the newest of those, see former.
+// Recorded reports whether a unit has a record now, or had one at any log index >= since. Of the removed records, it
+// knows only those that were removed after this node started, and only the newest of them; see the type former.
 func (i *Inventory) Recorded(unit string, since uint64) bool {
 	return len(i.FindUnit(unit)) > 0 || i.former.has(unit, since)
 }

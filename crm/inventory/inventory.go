@@ -33,16 +33,16 @@ type Inventory struct {
 	current atomic.Pointer[snapshot]
 	former  former
 	ready   chan struct{}
-	// included is the index up to which the snapshot is complete and all
-	// subscribers have been called.
+	// included is the Raft log index up to which the current snapshot is complete and all subscribers have been called.
 	included atomic.Uint64
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// advanced is closed and replaced whenever included is refreshed.
+	// advanced is closed and replaced whenever the include method is called, to wake up WaitFor.
 	advanced chan struct{}
-	// interrupt cancels Run's wait for the next change, so that the watcher reports its current index. It is nil while
-	// Run is not waiting. poked means that an interruption was requested, and makes the next wait return at once.
+	// interrupt cancels Run's wait for the next change, so that the store's watcher reports which log index it has
+	// reached. It is nil while Run is not waiting. poked means that an interruption was requested, and makes the next
+	// wait return at once.
 	interrupt   context.CancelFunc
 	poked       bool
 	subscribers []*subscriber
@@ -127,8 +127,8 @@ func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
 	}
 }
 
-// poke makes Run check the stream's progress. It returns a channel that is closed after the check,
-// or true if index is already included.
+// poke makes Run check which log index the store's watcher has reached. It returns a channel that is closed after the
+// check, or true if the inventory already includes index.
 func (i *Inventory) poke(index uint64) (<-chan struct{}, bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -142,7 +142,7 @@ func (i *Inventory) poke(index uint64) (<-chan struct{}, bool) {
 	return i.advanced, false
 }
 
-// next waits for changes like the watcher's Next, but returns no changes if it is poked.
+// next waits for changes like the watcher's Next, but returns early, without changes, if poke is called.
 func (i *Inventory) next(ctx context.Context, watcher storage.Watcher) ([]storage.Event, uint64, error) {
 	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()

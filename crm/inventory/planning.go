@@ -11,9 +11,9 @@ import (
 
 var _ plan.Neighbours = (*Inventory)(nil)
 
-// PlanClusters returns all clusters as the planner sees them, sorted by name. The units of the
-// deployment except are not counted; pass "" to count all. The caller owns the slice, but the data
-// that its elements point to is shared.
+// PlanClusters returns all clusters as the planner sees them, sorted by name. except is the key of a deployment whose
+// units are not counted; pass "" to count all. The caller owns the slice, but the data that its elements point to is
+// shared.
 func (i *Inventory) PlanClusters(except string) []plan.Cluster {
 	return i.PlanClustersInto(nil, except)
 }
@@ -124,7 +124,7 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 
 // Capabilities returns how the cluster's CRM handles changes of units. A CRM that has answered over HTTP implements
 // this project's own CRM API, in which a change simply replaces the unit. Any other CRM, including one that has never
-// answered, is assumed to be the OaaS platform's.
+// answered, is assumed to be the stock gRPC CRM of the Object-as-a-Service platform.
 func (v *ClusterView) Capabilities() plan.Capabilities {
 	spoken := !v.Health.LastSeen.IsZero()
 	return plan.Capabilities{
@@ -147,9 +147,8 @@ func hundredths(share *float64) int {
 	return int(math.Round(100 * max(0, min(*share, 1))))
 }
 
-// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores the
-// units of the deployment except. Like DeploymentClusters, it also ignores units that are being
-// deleted.
+// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores the units of the
+// deployment whose key is except. Like DeploymentClusters, it also ignores units that are being deleted.
 func (i *Inventory) ClassClusters(class, except string) []string {
 	tree := i.current.Load().classUnits
 	prefix := class + "\x00"

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// snapshot is everything that is known at one index. It is immutable once published; edit creates
-// the next one. Names contain no NUL, so keys joined with NUL sort by their parts.
+// snapshot is everything that the inventory knows at one Raft log index. It is immutable once readers can see it; edit
+// creates the next one. Names contain no NUL, so keys joined with NUL sort by their parts.
 type snapshot struct {
 	// clusters holds the clusters by name. An entry may lack its document for a moment, if its health was read first.
 	clusters *btree.Map[string, *clusterEntry]
@@ -41,7 +41,7 @@ type snapshot struct {
 type clusterEntry struct {
 	spec   *model.Cluster
 	health *model.ClusterHealth
-	// noted is when this node saw the status begin, see ClusterView.StatusObservedAt.
+	// noted is when this node saw the cluster's current health status begin, see ClusterView.StatusObservedAt.
 	noted time.Time
 }
 
@@ -55,7 +55,7 @@ func (e clusterEntry) setHealth(health *model.ClusterHealth, now time.Time) clus
 	return e
 }
 
-// sameStatus reports whether two records belong to the same period of a status.
+// sameStatus reports whether two health records have the same status, and agree on when it began.
 func sameStatus(a, b *model.ClusterHealth) bool {
 	return a != nil && b != nil && a.Status == b.Status &&
 		(a.Since == b.Since || a.Since != nil && b.Since != nil && a.Since.Equal(*b.Since))
@@ -104,8 +104,8 @@ func newSnapshot() *snapshot {
 	}
 }
 
-// edit returns a copy of the snapshot that may be changed until it is published. Only Run's
-// goroutine may call it, because copying writes to the original.
+// edit returns a copy of the snapshot that may be changed until it is published. Only Run's goroutine may call it,
+// because Copy on a copy-on-write tree also modifies the original tree.
 func (s *snapshot) edit() *snapshot {
 	return &snapshot{
 		clusters:     s.clusters.Copy(),
@@ -204,8 +204,8 @@ func (s *snapshot) count(ref *UnitRef, delta int) {
 	s.list = &once[[]ClusterView]{}
 }
 
-// countClass counts a unit for the class of its deployment, if that is known. A unit that is being
-// deleted no longer counts for affinity.
+// countClass counts a unit for the class of its deployment, if that is known. A unit that is being deleted is not
+// counted, because the planner's affinity rules, which use these counts, should ignore it.
 func (s *snapshot) countClass(ref *UnitRef, delta int) {
 	if class, known := s.classes.Get(ref.Deployment); known && ref.Phase != model.UnitDeleting {
 		add(s.classUnits, join(class, ref.Cluster, ref.Deployment), delta)

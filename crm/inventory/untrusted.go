@@ -6,9 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// IsUntrustedSite reports whether a cluster is a site of weight 0. Such a site may have been stolen. So the unit
-// annotations (kube.Note) and volume claims that we find there count only for deployments that refer to the site, see
-// RefersToCluster.
+// IsUntrustedSite reports whether a cluster is a site of weight 0. The machine of such a site may have been stolen. So
+// what we read from its Kubernetes about units (kube.Note) and PersistentVolumeClaims is believed only for deployments
+// that refer to the site, see RefersToCluster.
 func IsUntrustedSite(c *model.Cluster) bool {
 	return c.Weight != nil && *c.Weight == 0 && model.IsSiteURL(c.BaseURL)
 }

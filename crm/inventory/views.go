@@ -32,8 +32,8 @@ type UnitRef struct {
 	// NeedsUplink means that the unit would not start while its site is offline. It is false for a unit that is being
 	// deleted.
 	NeedsUplink bool
-	// Ailment is the reason of a problem of the unit for which its cluster needs attention, or "". See
-	// model.UnitStatus.Ailment.
+	// Ailment is the reason code of a problem that the unit has, if an operator should look at the cluster because of
+	// it; otherwise "". See model.UnitStatus.Ailment.
 	Ailment string
 }
 
@@ -173,8 +173,8 @@ func (i *Inventory) RunningUnits() (running int) {
 	return running
 }
 
-// FindUnit returns the units with the given control plane id or CRM id, sorted by cluster. The
-// caller owns the slice.
+// FindUnit returns the units that have the given id, either as our own id for the unit or as the CRM's, sorted by
+// cluster. The caller owns the slice.
 func (i *Inventory) FindUnit(id string) []UnitRef {
 	var refs []UnitRef
 	under(i.current.Load().ids, func(_ string, ref *UnitRef) bool {

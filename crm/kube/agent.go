@@ -22,7 +22,8 @@ import (
 // This file has the calls that a site's agent makes to the Kubernetes in which it runs.
 
 const (
-	// An agent's Deployment has agentApp as its nameLabel, and its cluster's name as clusterAnnotation.
+	// An agent's Deployment has the label nameLabel with the value agentApp, and the annotation clusterAnnotation with
+	// its cluster's name.
 	nameLabel, agentApp = "app.kubernetes.io/name", "oprc-pm-agent"
 	clusterAnnotation   = "oprc-pm/cluster"
 )
@@ -36,11 +37,11 @@ type NamespaceSummary struct {
 	// AgentDeployment is the name of the oldest agent Deployment in the namespace, and AgentCluster is the cluster that
 	// this agent connects. Both are empty if there is no such Deployment.
 	AgentCluster, AgentDeployment string
-	// Image is the image of the agent's Deployment. Without one, it is the image that a simulated cluster names in an
-	// annotation of the namespace.
+	// Image is the image of the agent's Deployment. If there is no such Deployment, as in a simulated cluster, it is
+	// the image named in the namespace's tunnel.SimulatedAnnotation.
 	Image tunnel.GuardImage
-	// FormerGuard is the guard image that the previous agent reported at tunnel.GuardPath. It is set only while an
-	// upgrade of the agent awaits confirmation.
+	// FormerGuard is the image for guards (the sidecars in the data grids' pods) that the agent reported at
+	// tunnel.GuardPath before it was upgraded. It is set only while that upgrade awaits confirmation.
 	FormerGuard *tunnel.GuardImage
 	// Runtimes are the names of the ClassRuntimes that have a Deployment. Modules are the ids of the WebAssembly
 	// modules that their data grids load from the agent's cache.

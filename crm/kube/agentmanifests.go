@@ -29,7 +29,7 @@ type AgentManifests struct {
 	Kubectl, TokenOnly bool
 }
 
-// AgentName returns the name of all objects of a cluster's agent.
+// AgentName returns the name that all Kubernetes objects of a cluster's agent share.
 func AgentName(cluster string) string { return baseName(runtimeName(agentApp + "-" + cluster)) }
 
 // Write writes the objects as a YAML stream.

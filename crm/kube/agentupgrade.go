@@ -26,8 +26,8 @@ const (
 	// healthyFor is how long a new agent must have run before its upgrade is confirmed. trialConnectTimeout is how long
 	// the new image may take to connect in its trial beside the old agent; it allows several tries on a slow link.
 	healthyFor, trialConnectTimeout = time.Minute, 90 * time.Second
-	// trialValidFor is how long the trial of a new image counts. An interrupted upgrade repeats an older trial, because
-	// a token or a certificate authority may have changed since.
+	// trialValidFor is how long the trial of a new image stays valid. If an upgrade is interrupted and resumed after
+	// that, the trial is repeated, because a token or a certificate authority may have changed since.
 	trialValidFor = 5 * time.Minute
 	shownLogLines = 5
 )
@@ -41,14 +41,15 @@ type attempt struct {
 	Watcher string `json:"watcher"`
 	Image   string `json:"image"`
 	Former  string `json:"former"`
-	// Guard is the guard image that the previous agent reported at tunnel.GuardPath.
+	// Guard is the image for guards (the sidecars in the data grids' pods) that the agent reported at tunnel.GuardPath
+	// before the upgrade.
 	Guard   tunnel.GuardImage `json:"guard"`
 	Failure string            `json:"failure,omitempty"`
 	Log     []string          `json:"log,omitempty"`
 }
 
-// attempt returns the upgrade of an agent. It returns the zero value if there is none, or if a person has set another
-// image since.
+// attempt returns the upgrade that is stored on an agent's Deployment. It returns the zero value if there is none, or
+// if a person has set another image since.
 func (d *deployment) attempt() (a attempt) {
 	err := json.Unmarshal([]byte(d.Metadata.Annotations[attemptAnnotation]), &a)
 	expected := a.Former
@@ -147,8 +148,8 @@ func (u *agentUpgrade) begin(ctx context.Context, image string) (model.AgentUpgr
 	return u.waitsFor(pullsText, image), u.store(ctx, u.Former)
 }
 
-// awaitTrial switches the agent to the new image once the watcher's pod is ready, which shows that the new image can
-// connect.
+// awaitTrial switches the agent to the new image once the watcher's pod is ready. That pod runs the new image on trial,
+// and becomes ready when the image has connected to the control plane.
 func (u *agentUpgrade) awaitTrial(ctx context.Context, watcher *deployment) (model.AgentUpgrade, error) {
 	own, err := u.n.podsOfDeployment(ctx, watcher)
 	if err != nil {
@@ -199,7 +200,7 @@ func (u *agentUpgrade) fail(ctx context.Context, why string, log []string) (mode
 	return model.AgentUpgrade{State: model.AgentUpgradeFailed, Message: why, Log: log}, u.end(ctx)
 }
 
-// end removes the attempt, and then its watcher.
+// end removes the attempt's annotation from the agent's Deployment, and then deletes the watcher's Deployment.
 func (u *agentUpgrade) end(ctx context.Context) error {
 	if u.State == "" {
 		return nil

@@ -18,7 +18,8 @@ import (
 const (
 	watcherApp = "oprc-pm-upgrade"
 	// candidateContainer runs the new image, and becomes ready once that image has connected to the control plane.
-	// formerContainer runs the previous image. Each of them watches the upgrade, if its image supports that.
+	// formerContainer runs the previous image. Each of the two containers also runs WatchUpgrade, if its image supports
+	// that.
 	candidateContainer, formerContainer = "candidate", "former"
 	// confirmationTimeout is how long the watcher waits for an upgrade to be confirmed before it rolls back. The time
 	// starts over when the watcher restarts, because a site's clock may be too wrong for a stored deadline.

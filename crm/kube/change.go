@@ -7,13 +7,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// manager is the field manager name under which changes are made.
+// manager is the name of the field manager under which this package changes Kubernetes objects.
 const manager = "oprc-pm"
 
-// Change replaces a unit's functions in place. The data grid keeps running, and each function's
-// pods are replaced as soon as their successors are ready. The number, order and keys of the
-// functions and the addresses of modules must stay the same, because they are part of the data
-// grid's configuration. A function whose secrets change stays paused until SyncSecrets.
+// Change replaces a unit's functions in place. The data grid keeps running, and each function's pods are replaced as
+// soon as their successors are ready. The number, order and keys of the functions and the addresses of WebAssembly
+// modules must stay the same, because they are part of the data grid's configuration. If a function's secrets change,
+// its Deployment stays paused until SyncSecrets is called.
 //
 // If the data grid is starting or being replaced, Change returns ErrNotYet.
 func (n *Namespace) Change(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
@@ -30,8 +30,9 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 			return invalid("function %s runs on Knative, where it cannot get secrets; for a new unit with Deployments, set env_templates: {CLUSTER: k8s_deployment}", f.FunctionKey)
 		}
 	}
-	// The CRM rewrites its Deployments on every change of the ClassRuntime, and gives the data grid a different
-	// template each time. So pause the data grid's Deployment first.
+	// The CRM rewrites its Deployments on every change of the ClassRuntime (its custom resource for the unit), and
+	// gives the data grid a different pod template each time. So pause the data grid's Deployment first, or its pod
+	// would be replaced.
 	if err := n.pauseGrid(ctx, u); err != nil {
 		return err
 	}
@@ -63,8 +64,9 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 		return err
 	}
 	if same {
-		// The ClassRuntime is already correct, but somebody has edited a function's Deployment. That Deployment would
-		// stay paused, so make the CRM write it again.
+		// The ClassRuntime is already correct, but somebody has edited a function's Deployment. If that Deployment is
+		// paused for a change of secrets, it is resumed only once it matches the ClassRuntime. So make the CRM write it
+		// again.
 		return n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 	}
 	spec, meta := splitSecrets(wanted)

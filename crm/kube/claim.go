@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The field manager oprc-pm creates and patches the PersistentVolumeClaims. The reference to a claim in the data grid's
-// Deployment is owned by the field manager oprc-pm-volume (volume.go).
+// The field manager oprc-pm creates and patches the PersistentVolumeClaims ("claims"). The reference to a claim in the
+// data grid's Deployment is owned by the field manager oprc-pm-volume (volume.go).
 
 var claims = resource{Version: "v1", Resource: "persistentvolumeclaims"}
 
@@ -24,8 +24,8 @@ const (
 	defaultSize model.Quantity = "10Gi"
 	// deploymentAnnotation on a claim holds the key of its deployment, for information only.
 	deploymentAnnotation = "oprc-pm/deployment"
-	// onePod is the access mode with which Kubernetes starts a data grid only after the previous
-	// one has stopped. A data grid that finds its files locked never retries.
+	// onePod is the access mode with which Kubernetes starts a data grid's pod only after the previous pod on the claim
+	// has stopped. We need that, because a data grid that finds its files locked never retries.
 	onePod = "ReadWriteOncePod"
 )
 
@@ -54,16 +54,16 @@ type claim struct {
 
 func (c *claim) bound() bool { return c.Spec.VolumeName != "" }
 
-// hasSource reports whether a claim asks for existing data: a snapshot, another claim or certain
-// volumes. It may stay unbound until its first pod.
+// hasSource reports whether a claim asks for existing data: a snapshot, another claim or volumes that match a selector.
+// Such a claim may stay unbound until a pod first uses it.
 func (c *claim) hasSource() bool {
 	return c.Spec.DataSource != nil || c.Spec.DataSourceRef != nil || c.Spec.Selector != nil
 }
 
 func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 
-// CheckVolume checks whether a unit can get its volume, without changing anything. It returns the claim
-// if that is bound or has a source. Errors: ErrNoVolume, ErrForbidden.
+// CheckVolume checks whether a unit can get its volume, without changing anything. If the unit's claim exists and is
+// bound or asks for existing data (hasSource), it returns the claim's details. Errors: ErrNoVolume, ErrForbidden.
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (none model.BoundClaim, err error) {
 	c, err := found.live, found.err
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
@@ -89,9 +89,10 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit,
 	return none, err
 }
 
-// checkRelease returns an error if the cluster's platform is too old to keep objects on disk. It looks for the field
-// zenoh_mode in the schema of ClassRuntimes, because that field was added in the release that writes to disk; with an
-// older CRD, Kubernetes drops it silently. Every account may read the schema.
+// checkRelease returns an error if the cluster's release of the platform (the CRM and its data grids) is too old to
+// keep objects on disk. It looks for the field zenoh_mode in the schema of the CRM's custom resource, ClassRuntime,
+// because that field was added in the release that writes to disk; with an older CRD, Kubernetes drops the field
+// silently. Every account may read the schema.
 func (n *Namespace) checkRelease(ctx context.Context) error {
 	body, err := n.raw.Get().AbsPath("/openapi/v3/apis", classRuntimes.Group, classRuntimes.Version).Timeout(callTimeout).Stream(ctx)
 	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
@@ -209,13 +210,14 @@ func compareSizes(a, b model.Quantity) int {
 	return cmp.Compare(x, y)
 }
 
-// createClaim creates the first claim of a unit.
+// createClaim creates a unit's claim under the name that the unit's plan gives it. A restore creates a second claim
+// under another name.
 func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, owner ClaimOwner, dryRun ...string) (claim, error) {
 	want := cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	return n.createNamedClaim(ctx, unit, unit.Volume.Claim, want, owner.addTo(map[string]any{requestAnnotation: requestText(want)}), dryRun...)
 }
 
-// createNamedClaim creates a claim without an owner, so that Kubernetes keeps it when the unit is deleted.
+// createNamedClaim creates a claim without an owner reference, so that Kubernetes keeps it when the unit is deleted.
 func (n *Namespace) createNamedClaim(ctx context.Context, unit *model.DeploymentUnit, name string, want *model.VolumeSpec, annotations map[string]any,
 	dryRun ...string,
 ) (c claim, err error) {
@@ -241,8 +243,9 @@ func (n *Namespace) createNamedClaim(ctx context.Context, unit *model.Deployment
 	return c, n.failed("create", claims, err)
 }
 
-// liveClaim reads a claim before its data grid is stopped. Kubernetes keeps a deleted claim only
-// while a pod uses it, so stopping that pod would destroy the objects.
+// liveClaim reads the claim that a data grid serves from, and returns an error if the claim is deleted or being
+// deleted. Call it before stopping the data grid. Kubernetes keeps a deleted claim only while a pod uses it, so
+// stopping that pod would destroy the objects.
 func (n *Namespace) liveClaim(ctx context.Context, name string) (claim, error) {
 	c, err := n.findClaim(ctx, name)
 	switch {

@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// layoutAnnotation on a claim holds the model.UnitVolume of the last unit that left the cluster. Nothing else
-// remembers where the objects are once the unit's record is gone.
+// layoutAnnotation on a claim (PersistentVolumeClaim) records how the data grid's objects are laid out on it. It holds
+// the model.UnitVolume of the deployment's last unit in the cluster, and is written when that unit is removed. Nothing
+// else remembers where the objects are once the unit's record is gone.
 const layoutAnnotation = "oprc-pm/layout"
 
 // ErrLayoutMismatch means that a claim holds objects that a new unit would not open, because their path, collections or

@@ -10,9 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A claim outlives its deployment, and its name does not include the project. So annotations record the claim's owner,
-// which keeps a deployment of another project from getting its objects. They are written for a new unit, whenever the
-// owner in a unit's Note changes, and when the last unit leaves. A claim without them, such as one from release 0.14 or
+// A claim (PersistentVolumeClaim) outlives its deployment, and its name does not include the deployment's project. So
+// annotations record the claim's owner, which keeps a deployment of another project from getting the objects on it.
+// They are written for a new unit, whenever the owner changes in a unit's Note (the annotation that describes the
+// unit), and when the deployment's last unit leaves the cluster. A claim without them, such as one from release 0.14 or
 // one that a user created, goes to the first deployment that uses it.
 
 const (
@@ -66,8 +67,9 @@ func (f FoundClaim) WithOwner(owner ClaimOwner) FoundClaim {
 	return f
 }
 
-// CheckOwner returns ErrOtherProject if a claim may hold objects of another project than that of the deployment that
-// wants it. The message does not name the other project, because the user may not be allowed to see it.
+// CheckOwner returns ErrOtherProject if a claim may hold objects of one project, and the deployment that wants the
+// claim belongs to another. The message does not name the claim's project, because the user may not be allowed to see
+// it.
 func (n *Namespace) CheckOwner(found FoundClaim) error {
 	if !found.isForeign() || found.live.oursAndEmpty() {
 		return nil

@@ -13,17 +13,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A unit's id depends on the name of its claim, so plans, records and notes always use the original name. After a
-// restore, that name stands for a pair of claims, see model.OtherClaim. The live claim has the objects that are served.
-// The other claim is "set aside": a restore is filling it, or has replaced it.
+// A unit's id depends on the name of its claim (PersistentVolumeClaim), so plans, unit records and Note annotations
+// always use the claim's original name. A restore of a backup creates a second claim, so that name then stands for a
+// pair of claims, see model.OtherClaim. The "live" claim has the objects that are served. The other claim is "set
+// aside": a restore is filling it, or has replaced it.
 
 const (
 	// asideAnnotation marks a claim that no data grid may serve from. Its value is asideFilling while a restore fills
 	// the claim, and asideReplaced once a restore has replaced it.
 	asideAnnotation             = "oprc-pm/aside"
 	asideFilling, asideReplaced = "filling", "replaced"
-	// replacesAnnotation holds the UID of the claim that a restore has replaced with this one. So a single write
-	// makes one claim live and sets the other aside, and no crash can leave both or neither live.
+	// replacesAnnotation, on a claim that a restore has filled, holds the UID of the old claim that it replaces. So a
+	// single write makes the new claim live and sets the old one aside, and no crash can leave both or neither live.
 	replacesAnnotation = "oprc-pm/replaces"
 )
 
@@ -104,8 +105,8 @@ func hasNoLiveClaim(err error) bool {
 	return errors.Is(err, ErrNotFound) || errors.Is(err, errNoLiveClaim)
 }
 
-// findClaim reads the claims of a volume, and returns the live one. It fails if a request fails, or as claimPair.live
-// does.
+// findClaim reads the claims of a volume, and returns the live one. It returns the error of a failed request, or an
+// error of claimPair.live.
 func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 	pair, err := n.claimsOf(ctx, name)
 	if err != nil {
@@ -115,8 +116,8 @@ func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 }
 
 // FoundClaim is the result of FindClaim: the claim from which a volume's objects are served, or the error if there is
-// none. The steps of one deploy call share it, and each step handles the error in its own way. Do not keep it for a
-// later call: a restore may switch the claims.
+// none. The steps of one attempt to deploy a unit share it, and each step handles the error in its own way. Do not keep
+// it for a later attempt: a restore may make the other claim the live one.
 type FoundClaim struct {
 	live claim
 	err  error

@@ -8,8 +8,9 @@ import (
 )
 
 // carries reports whether a Deployment matches a function's spec. The CRM is not the only writer: an autoscaler sets
-// replicas, and other tools add environment variables. So a difference that they may have caused counts only until the
-// CRM reports that it has applied the current ClassRuntime.
+// replicas, and other tools add environment variables. So differences that such writers may have caused are ignored
+// once the CRM reports that it has applied the current generation of the ClassRuntime, its custom resource for the
+// unit.
 func (u *unit) carries(d *deployment, f model.FunctionDeploymentSpec) bool {
 	c := d.Spec.Template.Spec.function()
 	if !c.runs(f) || !d.hasSecretsOf(f) || len(c.Ports) == 0 || c.Ports[0].ContainerPort != port(f) {

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Functions returns the functions in a unit's ClassRuntime. It returns ErrNotFound if the unit is gone or being deleted.
+// Functions returns the functions in a unit's ClassRuntime (the CRM's custom resource). It returns ErrNotFound if the
+// unit is gone or being deleted.
 func (n *Namespace) Functions(ctx context.Context, id string) ([]model.FunctionDeploymentSpec, error) {
 	u, err := n.unit(ctx, id)
 	if err != nil {
@@ -22,8 +23,8 @@ func (n *Namespace) Functions(ctx context.Context, id string) ([]model.FunctionD
 }
 
 // FunctionsDigest returns a hash of what the pods of the given functions run. The hash is the same for a unit's planned
-// functions and for those in its ClassRuntime. Modules are left out: they run in the data grid, and a site's agent
-// gives them other URLs.
+// functions and for those in its ClassRuntime. WebAssembly modules are left out: they run in the data grid, and at a
+// site their URLs are rewritten to point to the agent's cache.
 func FunctionsDigest(functions []model.FunctionDeploymentSpec) string {
 	written := asWritten(functions)
 	for i, f := range written {

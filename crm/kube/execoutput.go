@@ -12,7 +12,8 @@ import (
 )
 
 // Kubernetes drops the end of a command's output if the reader is slow (kubernetes/kubernetes#60140), which breaks
-// kubectl cp on a slow link. So the agent reads that output ahead into a buffer, faster than the tunnel can send it.
+// kubectl cp on a slow link. So a site's agent, which proxies kubectl's requests, reads that output ahead into a
+// buffer, faster than its tunnel to the control plane can send it.
 
 // These limit the buffered bytes and reads of one command, and the number of commands that are buffered at once. They
 // keep the agent well within its memory limit. The output of further commands is not buffered.

@@ -9,13 +9,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// FinishDeletion stops what remains of a deleted unit, and reports whether nothing is left. Call
-// it until it returns true.
+// FinishDeletion stops what remains of a deleted unit, and reports whether nothing is left. Call it until it returns
+// true.
 //
-// The pod of a data grid that PrepareGrid did not create would keep serving for 30 seconds after
-// its functions are gone. FinishDeletion deletes the pod as soon as its Deployment is gone, before
-// Kubernetes does, because only the first deletion sets the grace period. If the pod were deleted
-// any earlier, an empty pod would replace it, and writes to that pod would be lost.
+// If the CRM created the data grid's Deployment itself, without PrepareGrid, the pod has the default grace period, and
+// would keep serving for 30 seconds after the unit's functions are gone. So FinishDeletion deletes the pod with a short
+// grace period as soon as its Deployment is gone, before Kubernetes does, because only the first deletion sets the
+// grace period. If the pod were deleted any earlier, an empty pod would replace it, and writes to that pod would be
+// lost.
 func (n *Namespace) FinishDeletion(ctx context.Context, id string) (gone bool, err error) {
 	u, err := n.remains(ctx, id)
 	if err == nil && u.runtime.Metadata.Name != "" && !u.runtime.Metadata.deleting() {
@@ -64,8 +65,8 @@ func lostMachine(pods []pod) error {
 	return &Error{Kind: ErrNotYet, Message: "its pods are stopping, but " + pods[0].machineReason(), Err: ErrMachineLost}
 }
 
-// remains reads what is left of a deleted unit. It also deletes the Deployments that we created for the unit and that
-// the CRM never filled in, because they have no owner reference.
+// remains reads what is left of a deleted unit. It also deletes the placeholder Deployments that we created for the
+// unit and that the CRM never filled in. They have no owner reference, so Kubernetes would not delete them.
 func (n *Namespace) remains(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {

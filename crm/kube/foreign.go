@@ -37,17 +37,17 @@ func firstSentence(message string) string {
 	return strings.TrimSpace(strings.SplitAfterN(message, ". ", 2)[0])
 }
 
-// scheduling parses the scheduler's message about an unscheduled pod. inUse means that another pod uses the claim.
-// unbound means that the claim was not bound at the last attempt. volume means that the message mentions a volume in
-// any way.
+// scheduling parses the scheduler's message about an unscheduled pod. inUse means that another pod uses the pod's
+// PersistentVolumeClaim. unbound means that the claim was not bound at the scheduler's last attempt. volume means that
+// the message mentions a volume in any way.
 func scheduling(message string) (inUse, unbound, volume bool) {
 	lower := strings.ToLower(message)
 	return strings.Contains(message, onePod), strings.Contains(lower, "persistentvolumeclaim") || strings.Contains(lower, "persistent volumes to bind"),
 		strings.Contains(lower, "volume")
 }
 
-// lacksObject reports whether a IsNotFound error from a data grid's Get means that the object is missing. A missing shard
-// has the same gRPC code.
+// lacksObject reports whether a gRPC NotFound error from a data grid's Get means that the object is missing. A missing
+// shard has the same gRPC code.
 func lacksObject(message string) bool { return message == "object not found" }
 
 // shardFailure returns the cause if a line of a data grid's log says that a shard failed to open, and otherwise "". The

@@ -6,8 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// asWritten returns functions as the CRM writes them into a ClassRuntime when they are deployed over gRPC: without QoS
-// requirements, and only those with an image or a module. Unlike the CRM, it keeps their secrets; see splitSecrets.
+// asWritten returns functions as the CRM writes them into a ClassRuntime (its custom resource for a unit) when they are
+// deployed over gRPC: without QoS requirements, and only those with an image or a WebAssembly module. Unlike the CRM,
+// it keeps their secrets; see splitSecrets.
 func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
 	written := make([]model.FunctionDeploymentSpec, 0, len(functions))
 	for _, f := range functions {
@@ -18,7 +19,7 @@ func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploym
 		if len(f.Config) == 0 {
 			f.Config = nil
 		}
-		// Empty lists become nil.
+		// Copy the lists in a way that turns an empty list into nil, so that both compare as equal.
 		f.Secrets, f.PullSecrets = append([]string(nil), f.Secrets...), append([]string(nil), f.PullSecrets...)
 		written = append(written, f)
 	}
@@ -29,8 +30,9 @@ func sameFunctions(a, b []model.FunctionDeploymentSpec) bool {
 	return reflect.DeepEqual(asWritten(a), asWritten(b))
 }
 
-// sameGrid reports whether the data grid can stay unchanged. Its routes hold the addresses of
-// modules and of functions; a function's address depends on the number and order of the functions.
+// sameGrid reports whether a unit's data grid can stay unchanged when its functions change from a to b. The data grid's
+// routes hold the addresses of modules and of functions; a function's address depends on the number and order of the
+// functions.
 func sameGrid(a, b []model.FunctionDeploymentSpec) bool {
 	if len(a) != len(b) {
 		return false

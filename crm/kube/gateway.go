@@ -52,7 +52,8 @@ func (n *Namespace) findGateway(ctx context.Context, platform []pod) (gateway, e
 	if g.installed {
 		return g, nil
 	}
-	// A gateway that is scaled to zero, or whose pods are refused, has only its Deployment.
+	// No gateway pod exists. The gateway may still be installed: if it is scaled to zero, or Kubernetes refuses its
+	// pods, only its Deployment exists.
 	found, err := selected[deployment](ctx, n, deployments, platformLabel+"="+platformValue+",app="+gatewayApp)
 	g.installed = len(found) > 0
 	return g, err
@@ -67,8 +68,8 @@ func (s *podSpec) firstPort() int64 {
 	return 0
 }
 
-// probe checks whether each ready pod of the gateway reaches the data grid with the given pods. Its results are
-// Findings.GatewayFailure and Findings.Inconclusive.
+// probe checks whether each ready pod of the gateway reaches a unit's data grid. grids are the data grid's pods. The
+// results are those of Findings.GatewayFailure and Findings.Inconclusive.
 func (in *Inspection) probe(ctx context.Context, grids []pod) (failure string, doubtful bool) {
 	g := &in.gateway
 	if g.installed && len(g.ready) == 0 {
@@ -83,7 +84,7 @@ func (in *Inspection) probe(ctx context.Context, grids []pod) (failure string, d
 		if g.reaches(ctx, at, shard) {
 			continue
 		}
-		// The gateway is to blame only if the data grid answers through a port-forward of its own.
+		// The gateway is to blame only if the data grid answers when we connect to it directly.
 		opened, err := in.n.OpenShard(ctx, grid, shard.Collection, shard.Partition)
 		if err != nil {
 			return "", true
@@ -118,6 +119,6 @@ func (g *gateway) reaches(ctx context.Context, at int, shard Shard) bool {
 		} `json:"error"`
 	}
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxGatewayAnswer))
-	// A gateway without a route may answer 404 too, with another code.
+	// A gateway without a route may answer 404 too, but with an error code other than NO_OBJECT.
 	return response.StatusCode == http.StatusOK || json.Unmarshal(body, &answer) == nil && answer.Error.Code == "NO_OBJECT"
 }

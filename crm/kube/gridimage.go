@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The CRM writes its current data grid image into the Deployment with every change of a unit, and a rollback of the
-// deployment could not undo that. So a data grid on a volume keeps its running image until Restart is called, and
-// returns to that image if the new one does not start.
+// The CRM writes its current data grid image into the data grid's Deployment with every change of a unit, and rolling
+// the class back to an earlier revision could not undo that. So a data grid on a volume keeps its running image until
+// Restart is called, and returns to that image if the new one does not start.
 
 const (
 	// imageAnnotation on a data grid's Deployment holds an imageNote. The field manager imageManager owns that
@@ -20,7 +20,8 @@ const (
 	imageManager, imageAnnotation = "oprc-pm-image", "oprc-pm/image"
 	// imageTrialTimeout is how long a data grid with a new image may take to open its shards.
 	imageTrialTimeout = 10 * time.Minute
-	// pullLabel is on the helper Deployment that pre-pulls a data grid's next image. Its value is the unit's base name.
+	// pullLabel is on the helper Deployment that pre-pulls a data grid's next image. Its value is the name prefix of
+	// the unit's Kubernetes objects (unit.base).
 	pullLabel = "oprc-pm/pulls-for"
 )
 
@@ -81,9 +82,10 @@ func (n *Namespace) keepImage(ctx context.Context, grid *deployment, replaced []
 	return n.setImage(ctx, grid, image, imageNote{Proven: note.Proven, Next: grid.gridImage()})
 }
 
-// ResolveImageTrial keeps a data grid's new image if it has passed, and restores the previous image if it has failed.
-// It does nothing while the outcome is open. After a failure it returns ErrNotYet, while the pod is replaced. obstacle
-// is why the pod will never pass, if the caller knows that.
+// ResolveImageTrial ends the trial of a data grid's new image. It keeps the image if the caller has found the data grid
+// working (hasPassed), and restores the previous image if the new one has failed. It does nothing while the outcome is
+// open. After a failure it returns ErrNotYet, while the pod is replaced. obstacle is why the pod will never work, if
+// the caller knows that.
 func (n *Namespace) ResolveImageTrial(ctx context.Context, s *State, hasPassed bool, obstacle string) error {
 	grid := s.seen.grid()
 	note := grid.imageNote()
@@ -150,15 +152,15 @@ func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan 
 	return plan, cmp.Or(err, n.deleteDeployment(ctx, u.pullerName()))
 }
 
-// crmPods finds the CRM by the label of the platform's chart.
+// crmPods returns the CRM's pods, which it finds by a label that the platform's Helm chart sets.
 func (n *Namespace) crmPods(ctx context.Context) ([]pod, error) {
 	return list[pod](ctx, n, pods, "app.kubernetes.io/component", "crm")
 }
 
 func (u *unit) pullerName() string { return u.base + "-pull" }
 
-// pull has the machine of the pod at pull the data grid's next image, and reports whether the pull is still in
-// progress.
+// pull makes the node on which the given pod runs pull the data grid's next image, and reports whether the pull is
+// still in progress.
 func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool, _ error) {
 	image, name := u.grid().gridImage(), u.pullerName()
 	pullers, err := list[deployment](ctx, n, deployments, pullLabel, u.base)

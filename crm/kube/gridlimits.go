@@ -13,7 +13,7 @@ const (
 	// them.
 	limitsManager = "oprc-pm-limits"
 	// These small requests are set with the limits, because Kubernetes otherwise reserves the full limits. A small
-	// machine would then have no room for the second data grid that a restore starts.
+	// machine would then have no room for the temporary second data grid that runs while a backup is restored.
 	gridCPURequest, gridMemoryRequest = "10m", "64Mi"
 )
 
@@ -48,8 +48,8 @@ func (s *podSpec) gridCPULimit() model.Quantity {
 	return model.Quantity(cmp.Or(s.named(gridContainer), &container{}).Resources.Limits["cpu"])
 }
 
-// MayExceedCPU reports whether the data grid has a pod whose CPU limit is missing or higher than limit. A LimitRange
-// may have given the pod a lower limit of its own.
+// MayExceedCPU reports whether the data grid has a pod whose CPU limit is missing or higher than limit. Even if we set
+// no limit, a LimitRange may have given the pod one that is low enough.
 func (g Grid) MayExceedCPU(limit model.Quantity) bool {
 	most, _ := model.ParseQuantity(limit) // it is valid
 	has, err := model.ParseQuantity(g.CPULimit)

@@ -13,8 +13,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// We add the two containers of package guard to a data grid on a volume whenever we replace its pod anyway. If the pod
-// can't start with them, we fall back to a lower guardLevel, because the class must run even without a guard.
+// The guard is our sidecar in a data grid's pod, which protects the objects on the pod's volume. It consists of an init
+// container and a regular container (see package guard). We add both to a data grid on a volume whenever we replace its
+// pod anyway. If the pod can't start with them, we fall back to a lower guardLevel, because the class must run even
+// without a guard.
 
 const (
 	prepareContainer, guardContainer = "prepare-volume", "volume-guard"
@@ -35,7 +37,8 @@ const (
 	guardAsOwner guardLevel = iota
 	// guardAsUsual runs the guard as the user of our image, or as the user that the cluster assigns.
 	guardAsUsual
-	// onlyAwait has no guard, only the init container that waits for the modules. onlyGrid has none of our containers.
+	// onlyAwait has no guard, only the init container that waits until the site's agent serves the class's WebAssembly
+	// modules. onlyGrid has none of our containers.
 	onlyAwait
 	onlyGrid
 )
@@ -59,7 +62,7 @@ type guardChoice struct {
 	sync  model.VolumeSync
 	// hasResources gives the guard requests and limits, which a LimitRange or a ResourceQuota may demand.
 	hasResources bool
-	// cause is why the next better guardLevel has failed.
+	// cause is why the pod could not start with the previous, better choice.
 	cause string
 }
 
@@ -70,9 +73,10 @@ func (s *podSpec) guardHasResources() bool {
 	return guard != nil && len(guard.Resources.Requests) > 0
 }
 
-// afterRefusal returns the choice to try after Kubernetes has refused c. We may not read the namespace's LimitRanges
-// and quotas, so each guard level is also tried with resource requests and limits. That is skipped if the data grid
-// itself has none, because such a rule would then refuse the data grid too.
+// afterRefusal returns the choice to try after Kubernetes has refused c. A LimitRange or a quota may demand resource
+// requests and limits, and we have no permission to read those objects. So each guard level is also tried with requests
+// and limits. That is skipped if the data grid itself has none, because such a rule would then refuse the data grid
+// too.
 func (c guardChoice) afterRefusal(grid *podSpec) guardChoice {
 	if c.level < onlyAwait && !c.hasResources && grid.gridHasResources() {
 		c.hasResources = true
@@ -82,9 +86,10 @@ func (c guardChoice) afterRefusal(grid *podSpec) guardChoice {
 	return c
 }
 
-// bestGuard returns the best choice for a volume, which may be nil. Its image is empty if the cluster can have no guard.
-// A site has its agent's image. Elsewhere the nodes name one, which counts only with withoutAgent: a deployment from before
-// release 1.0 must not come to depend on an image that its cluster has never pulled.
+// bestGuard returns the best choice for a data grid on the volume v; v may be nil. The choice's image is empty if the
+// cluster can have no guard. At a site, the guard runs the agent's image. In other clusters it runs the image that is
+// configured on the control plane's nodes, but only if withoutAgent is true: a deployment from before release 1.0 must
+// not come to depend on an image that its cluster has never pulled.
 func (n *Namespace) bestGuard(ctx context.Context, v *model.UnitVolume, withoutAgent bool) (guardChoice, error) {
 	choice := guardChoice{sync: v.Sync()}
 	if withoutAgent && n.site() == nil && n.guardImage != nil {
@@ -188,8 +193,8 @@ func guardTrouble(grid *deployment, own []pod) Trouble {
 }
 
 // DowngradeGuard handles a data grid whose pod can't start with our containers (State.GuardFailure). It replaces the
-// pod with one that has the next choice, usually a lower guardLevel. It returns ErrNotYet meanwhile, and nil if there
-// is nothing else to try.
+// pod with one that has the next guardChoice, usually a lower guardLevel. It returns ErrNotYet meanwhile, and nil if
+// there is nothing else to try.
 func (n *Namespace) DowngradeGuard(ctx context.Context, s *State, v *model.UnitVolume) error {
 	grid := s.seen.grid()
 	template := pod{Spec: grid.Spec.Template.Spec}

@@ -12,8 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// DialGuard connects to the guard in a pod, and returns the connection and the guard's report. If the report has
-// ServesObjects, the connection then speaks the protocol of package guarded. The caller must close the connection.
+// DialGuard connects to the guard (our sidecar) in a data grid's pod, and returns the connection and the guard's status
+// report. If the report has ServesObjects, the connection then speaks the protocol of package guarded. The caller must
+// close the connection.
 func DialGuard(ctx context.Context, n *Namespace, pod string) (net.Conn, tunnel.GuardReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -41,7 +42,8 @@ func greetGuard(ctx context.Context, n *Namespace, pod string, question byte) (_
 	return conn, boundedReport(r), nil
 }
 
-// OpenLocalShard is Namespace.OpenShard for a guard, which reaches its data grid on the pod's loopback address.
+// OpenLocalShard is like Namespace.OpenShard, but is called inside a guard, which reaches its data grid on the pod's
+// loopback address.
 func OpenLocalShard(ctx context.Context, port int64, of Shard) (*OpenedShard, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -9,10 +9,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxGuardReport limits the answer of a guard.
+// maxGuardReport limits the size of the report from a guard, our sidecar in a data grid's pod that watches the pod's
+// volume.
 const maxGuardReport = 8 << 10
 
-// GuardState is what the pod of a data grid shows of its guard.
+// GuardState is what the Kubernetes object of a data grid's pod shows about its guard sidecar.
 type GuardState struct {
 	// Exists means that the pod has a guard container, and Runs means that this container is running.
 	Exists, Runs bool
@@ -38,8 +39,9 @@ func (n *Namespace) AskGuard(ctx context.Context, pod string) (tunnel.GuardRepor
 	return report, conn.Close()
 }
 
-// boundedReport bounds the texts of a report, because a site may lie. A guard without KnowsChanges counts as none for
-// objects. What it reports about the disk still counts, because that protects the volume.
+// boundedReport limits the length of the texts in a guard's report, because a site is not trusted. If the guard is too
+// old to report KnowsChanges, we treat it as not serving objects. What it reports about the disk still counts, because
+// that protects the volume.
 func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	d := r.Disk
 	r.VolumeID, r.WriteFingerprint = shorten(oneLine(r.VolumeID)), shorten(oneLine(r.WriteFingerprint))
@@ -52,8 +54,9 @@ func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 }
 
 // spareIfFull returns ErrNotYet if the guard in one of the pods reports that the volume is or was full. We must not
-// stop such a data grid on our own: a new one could not start on a full volume, and would truncate the journal on a
-// volume that was full. It asks the guards directly, because the unit's record may be out of date.
+// stop such a data grid automatically: a new one could not start on a full volume, and would truncate the storage
+// engine's journal on a volume that was full. It asks the guards directly, because the unit's record may be out of
+// date.
 func (n *Namespace) spareIfFull(ctx context.Context, grids []pod) error {
 	for i := range grids {
 		if !grids[i].guardState().Runs || grids[i].Metadata.deleting() {
@@ -67,7 +70,7 @@ func (n *Namespace) spareIfFull(ctx context.Context, grids []pod) error {
 	return nil
 }
 
-// oneOf returns a value if it is known, and otherwise the zero value.
+// oneOf returns value if it is among known, and otherwise the zero value.
 func oneOf[T comparable](value T, known ...T) (none T) {
 	if slices.Contains(known, value) {
 		return value
@@ -88,7 +91,8 @@ func (s *podSpec) probedShard() string {
 	return fmt.Sprintf("%d %d %q", s.gridPort(), collections[0].Held[0], collections[0].Name)
 }
 
-// ProbeLocalShard asks the shard in a value of ProbeShardEnvVar for a missing object. It returns at any reply, or when ctx ends.
+// ProbeLocalShard reads a nonexistent object from a shard, to see whether the data grid responds. value names the
+// shard, in the format of ProbeShardEnvVar. It returns at any reply, or when ctx ends.
 func ProbeLocalShard(ctx context.Context, value string) {
 	var port int64
 	var of Shard

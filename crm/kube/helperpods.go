@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Our Role may not create pods, so each helper pod is run by a Deployment. The helpers are the isolated data grid of a
-// restore, the watcher of an agent's upgrade, and the pod that pre-pulls an image.
+// Our Role does not allow creating pods, so each helper pod is run by a Deployment. There are three kinds of helper:
+// the temporary data grid that restores a backup, the pod that rolls back a failed upgrade of an agent, and the pod
+// that pre-pulls an image.
 
 // podTemplate returns the whole spec of a Deployment's pods.
 func (n *Namespace) podTemplate(ctx context.Context, name string) (map[string]any, error) {
@@ -62,7 +63,7 @@ func (n *Namespace) deleteDeployment(ctx context.Context, name string) error {
 }
 
 // helperFailureDelay is how long the problem of a helper pod must last before it counts as a failure. It is longer than
-// a brief outage of the uplink, and than a site's start after a power cut.
+// a brief outage of a site's uplink, and longer than a site takes to start after a power cut.
 const helperFailureDelay = 45 * time.Second
 
 // helperFailure returns why a helper's pod does not start, once the problem has lasted for helperFailureDelay.

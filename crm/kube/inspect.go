@@ -17,8 +17,8 @@ const (
 // Inspection finds out what the phases of units do not show: whether the gateway reaches them, and whether
 // they would start offline. It changes nothing. Its methods must not be called concurrently.
 type Inspection struct {
-	// Offline lists what would keep the site from starting without its uplink, apart from its units. It is nil if the
-	// cluster has no agent.
+	// Offline lists what would keep the site from starting without its uplink, other than problems of individual units.
+	// It is nil if the cluster has no agent.
 	Offline *model.OfflineStart
 
 	n       *Namespace

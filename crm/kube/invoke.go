@@ -14,9 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// These are the data grid's gRPC methods that invoke a method of a class. The numbers are protobuf field numbers. Both
-// take a partition (1), a collection (3), the name of a binding (4) and a payload (6); the second also takes the id of
-// an object (7). They return a payload (1) and a status (2).
+// These are the data grid's gRPC methods that invoke a method of a class. The numbers in parentheses are protobuf field
+// numbers. Both take a partition (1), a collection (3), the name of the class's method (4) and a payload (6); the
+// second also takes the id of an object (7). They return a payload (1) and a status (2).
 const (
 	invokeFunctionMethod = "/oprc.OprcFunction/InvokeFn"
 	invokeObjectMethod   = "/oprc.OprcFunction/InvokeObj"

@@ -16,28 +16,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A restore reads and writes a claim that is not being served from (it is "set aside", see claimpair.go). It does so
-// through an isolated data grid: a copy of the unit's data grid that only a port-forward can reach. The copy has none
-// of the labels by which Services, the CRM and this package find data grids.
+// A restore of a backup reads and writes a claim (PersistentVolumeClaim) that no unit serves from; such a claim is "set
+// aside", see claimpair.go. It does so through an isolated data grid: a copy of the unit's data grid that only a
+// port-forward can reach. The copy has none of the labels by which Services, the CRM and this package find data grids.
 
 // isolatedLabel is on the Deployment and the pod of an isolated data grid. Its value is the name of the volume.
 const isolatedLabel = "oprc-pm/isolated"
 
-// unspoolContainer is the init container that adds the guard's spool to the data grid's files. The spool holds the
-// restored objects that can't be written through the data grid's API.
+// unspoolContainer is the init container that adds the spooled objects to the data grid's files. Some restored objects
+// can't be written through the data grid's API, so the guard (our sidecar in the data grid's pod) collects them on the
+// volume, in what we call the spool.
 const unspoolContainer = "unspool"
 
-// guardStartTimeout is how long a restore waits for the guard container, which serves objects, to start. After that,
-// the restore calls the data grid directly.
+// guardStartTimeout is how long a restore waits for the guard sidecar, through which it reads and writes objects, to
+// start. After that, the restore calls the data grid directly.
 const guardStartTimeout = time.Minute
 
-// volume returns the original claim name, which plans use for both claims of the volume.
+// volume returns the name of the unit's original claim. Plans keep using that name for the volume, whichever of its two
+// claims holds the objects.
 func (r *Restoration) volume() string { return model.BaseClaim(r.Claim) }
 
 func (r *Restoration) isolatedName() string { return r.volume() + "-isolated" }
 
 // Open starts the isolated data grid on a claim that is set aside, and returns the data grid once it has opened all
-// shards. If unspool is set, an init container first adds the objects that the guard has spooled to the data grid's
+// shards. If unspool is set, the init container unspoolContainer first adds the spooled objects to the data grid's
 // files. Never set unspool for a claim that a unit has served from.
 func (r *Restoration) Open(ctx context.Context, claim string, unspool bool) (none model.RunningGrid, _ error) {
 	pair, err := r.n.claimsOf(ctx, claim)
@@ -161,7 +163,8 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	if container == nil || volume == nil {
 		return invalid("the data grid runs without its volume")
 	}
-	// With these settings, the data grid discovers no router and no other data grid, so no gateway sends calls to it.
+	// With these settings for Zenoh, the platform's messaging layer, the data grid discovers no router and no other
+	// data grid, so no gateway sends calls to it.
 	env := []any{
 		map[string]any{"name": "OPRC_ZENOH_MODE", "value": "peer"},
 		map[string]any{"name": "OPRC_ZENOH_SCOUTING_MULTICAST_ENABLED", "value": "false"},
@@ -182,8 +185,8 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	}
 	container["env"], container["imagePullPolicy"] = env, "IfNotPresent"
 	delete(container, "envFrom")
-	// Remove the memory limit. The data grid reads a whole spool into memory, which may take more than the class's
-	// limit allows.
+	// Remove the memory limit. The data grid reads all objects from the spool into memory at once, which may take more
+	// than the class's limit allows.
 	resources, _ := container["resources"].(map[string]any)
 	limits, _ := resources["limits"].(map[string]any)
 	delete(limits, "memory")
@@ -194,8 +197,8 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 		server["image"], server["args"] = agent.Image, []any{"objects", string(model.SyncPeriodic), model.VolumeMount}
 		containers = append(containers, server)
 	}
-	// Without the guard's init container, the journals of a new claim get no sync flag. So the claim is filled without
-	// a sync for each write.
+	// The guard's init container would mark the data grid's journal files so that each write is synced to disk. Without
+	// that container, a new claim is filled without a sync for each write.
 	delete(pod, "initContainers")
 	delete(pod, "shareProcessNamespace")
 	volume["persistentVolumeClaim"] = map[string]any{"claimName": claim}

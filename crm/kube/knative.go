@@ -9,9 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// If a cluster has Knative, the CRM may run functions as Knative services, with the names that the
-// Deployments would have. Knative keeps old pods until new ones are ready, and an idle function may
-// have no pods.
+// If a cluster has Knative, the CRM may run functions as Knative services instead of Deployments, under the same names.
+// Knative keeps old pods until new ones are ready, and an idle function may have no pods.
 var knativeServices = resource{Group: "serving.knative.dev", Version: "v1", Resource: "services"}
 
 type knativeService struct {

@@ -25,7 +25,8 @@ type SitesKubeconfig struct {
 	Namespaces map[string]string
 }
 
-// YAML returns the file. It has no current context, so that a forgotten --context changes no site.
+// YAML returns the kubeconfig file. It has no current context, so that a kubectl command without --context can't change
+// a site by accident.
 func (k SitesKubeconfig) YAML() ([]byte, error) {
 	file := api.NewConfig()
 	for site, namespace := range k.Namespaces {
@@ -34,8 +35,9 @@ func (k SitesKubeconfig) YAML() ([]byte, error) {
 			InstallHint: "Run oprc-pm clusters kubeconfig again on this machine.",
 			Env:         []api.ExecEnvVar{{Name: SiteEnvVar, Value: site}},
 		}
-		// Include the server in the names of the cluster and the user. kubectl merges kubeconfig files by these names,
-		// and an entry that leads directly to the site must never get the admin's token.
+		// Include the control plane's URL in the names of the cluster and the user. kubectl merges kubeconfig files by
+		// these names. If another file had an entry of the same name that leads directly to the site, kubectl could
+		// send the admin's control plane token there.
 		cluster := site + "@" + k.Server
 		file.Clusters[cluster] = &api.Cluster{Server: k.Server + "/api/v1/clusters/" + url.PathEscape(site) + "/kubernetes", CertificateAuthorityData: k.Authorities}
 		file.AuthInfos[cluster] = &api.AuthInfo{Exec: plugin}

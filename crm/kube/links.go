@@ -138,9 +138,9 @@ func (s *links) close() {
 	}
 }
 
-// openShard returns a link on which a data grid has just confirmed that a shard is open. Without that check, the data
-// grid would forward a call for a shard that it lacks to any class of the same name. The check also detects a dead link
-// before we send a request that must not be repeated. The caller must release the link.
+// openShard returns a link on which a data grid has just confirmed that a shard is open. Without that check, a data
+// grid that lacks the shard would forward our call to any other data grid whose class has the same name. The check also
+// detects a dead link before we send a request that must not be repeated. The caller must release the link.
 func (n *Namespace) openShard(ctx context.Context, grid model.RunningGrid, shard Shard) (*link, error) {
 	if l := n.links.take(grid.Process); l != nil {
 		asking, cancel := context.WithTimeout(ctx, linkProbeTimeout)
@@ -175,8 +175,8 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 func newLink(forward net.Conn, failure *atomic.Pointer[Error], grid model.RunningGrid) (*link, error) {
 	var used atomic.Bool
 	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		// Disable the idle timeout. An export may hold a link for long before it uses it, and gRPC would close the
-		// connection after 30 idle minutes.
+		// Disable the idle timeout. An export of objects may hold a link for long before it uses it, and gRPC would
+		// close the connection after 30 idle minutes.
 		grpc.WithIdleTimeout(0),
 		grpc.WithReadBufferSize(0), // the port-forward has a buffer
 		grpc.WithStaticConnWindowSize(linkWindow), grpc.WithStaticStreamWindowSize(streamWindow),

@@ -10,12 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// At a site, a new unit downloads its modules from the agent's cache. Plans still contain the control plane's URLs of
-// the modules.
+// At a site, a new unit downloads its WebAssembly modules from the cache of the site's agent. The planned units still
+// contain the control plane's URLs of the modules.
 
 const (
 	// containersManager is the field manager that owns the containers that we add to a data grid's pod: those of the
-	// guard, or else awaitContainer.
+	// guard (our sidecar that protects the volume), or else awaitContainer.
 	containersManager = "oprc-pm-modules"
 	awaitContainer    = "await-modules"
 )
@@ -67,7 +67,7 @@ func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []mod
 
 // awaitingPod returns the fields of a pod spec that make the pod wait for the modules at urls. If the data grid has
 // resource limits (hasLimits), the init container gets requests and limits too. A namespace may demand them of each
-// container, and those of an init container reserve nothing extra.
+// container, and an init container's small requests don't add to what the pod reserves.
 func awaitingPod(agent tunnel.GuardImage, urls []string, hasLimits bool) map[string]any {
 	return podWithInit(agent, withResources(ourContainer(awaitContainer, agent.Image, nil, "await", urls), hasLimits))
 }
@@ -93,8 +93,8 @@ func podWithInit(agent tunnel.GuardImage, container map[string]any) map[string]a
 }
 
 // ourContainer returns a container that runs a subcommand of oprc-pm agent. If user is nil, it runs as the image's
-// user. It requests no resources: requests would give the pod priority over the CRM's pod, which would then get no CPU
-// while the data grid compiles modules.
+// user. It requests no resources: requests would give the data grid's pod a larger CPU share than the CRM's pod, and
+// the CRM would then get no CPU while the data grid compiles modules.
 func ourContainer(name, image string, user *int64, command string, args []string) map[string]any {
 	security := map[string]any{
 		"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,

@@ -25,7 +25,7 @@ const (
 	shardOpened = "Successfully created shard"
 )
 
-// loadFailure says why a module did not load. The zero value means that all did.
+// loadFailure says why a WebAssembly module did not load. The zero value means that all modules loaded.
 type loadFailure struct {
 	cause string
 	// methods are the methods whose module did not load. It is empty if the failure affects all methods.
@@ -57,8 +57,9 @@ func (n *Namespace) startOfLog(ctx context.Context, p *pod, limit int64) (lines 
 }
 
 // failureInLog looks for a failure to load a module in the first lines of a data grid's log. whole means that lines is
-// the entire log. Each shard tries once to load the module of each route. The CRM also adds a route for each function,
-// so if the class has bindings, only the routes of the bindings count.
+// the entire log. Each shard tries once to load the module of each route. There is a route for each of the class's
+// methods (bindings), and the CRM adds one for each function. If the class has bindings, only failures of their routes
+// count.
 func failureInLog(lines []model.LogLine, whole bool, filter string, shards int, bindings []string) (failure loadFailure, err error) {
 	began, opened := false, 0
 	for _, line := range lines {

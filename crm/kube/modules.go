@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A data grid downloads and compiles its modules for each shard, and then opens that shard, whether
-// they loaded or not. No call reveals a failure; only the log does.
+// For each shard, a data grid downloads and compiles its WebAssembly modules, and then opens the shard, whether they
+// loaded or not. No call reveals a failure; only the log does.
 
 // ModuleCheck tells VerifyModules which process of a unit's data grid to check.
 type ModuleCheck struct {
@@ -34,7 +34,8 @@ type ModuleCheck struct {
 // Shards are set.
 type ModuleReport struct {
 	model.UnitModules
-	// Failure is the error of a failed request, if State is compiling only because the check could not be completed.
+	// Failure is the error of a request that kept the check from finishing, or "". If it is set, State is
+	// model.ModulesCompiling although the real state is unknown.
 	Failure string
 }
 
@@ -88,8 +89,8 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleCheck) (r ModuleR
 }
 
 // loadingText returns the end of a message that says for how long a data grid has been loading which modules, or "" in
-// the first minute. The log does not show whether a server is unresponsive or the machine is slow. The minutes are
-// rounded down to a power of two, so that the text rarely changes.
+// the first minute. It names no cause, because the data grid's log does not show whether a module's server is
+// unresponsive or the machine is slow. The minutes are rounded down to a power of two, so that the text rarely changes.
 func loadingText(p *pod, loading time.Duration) string {
 	minutes := uint64(loading / time.Minute)
 	if minutes == 0 {

@@ -8,7 +8,7 @@ import (
 // maxName is the maximum length of a DNS label.
 const maxName = 63
 
-// runtimeName returns the name of the ClassRuntime that the CRM creates for a unit's id.
+// runtimeName returns the name of the ClassRuntime (the CRM's custom resource) that the CRM creates for a unit's id.
 func runtimeName(id string) string {
 	return strings.Trim(strings.Map(func(r rune) rune {
 		switch {

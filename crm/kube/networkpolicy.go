@@ -31,9 +31,9 @@ func agentPeer(cluster string) string {
 }
 
 // CRMNetworkPolicyYAML returns the NetworkPolicy that protects a CRM which runs in the same Kubernetes as the control
-// plane's nodes. home is the namespace of the nodes. If it is "", pods with the nodes' label are admitted from any
-// namespace, because a wrong guess would cut the nodes off. The policy also admits the cluster's agent, so that the
-// cluster can join through an agent later.
+// plane's nodes. home is the namespace of the control plane's pods. If it is "", pods with the control plane's label
+// are admitted from any namespace, because a wrong guess would cut the control plane off from the CRM. The policy also
+// admits the cluster's agent, so that the cluster can join through an agent later.
 func CRMNetworkPolicyYAML(cluster, namespace, home string) string {
 	homes := "{}"
 	if home != "" {

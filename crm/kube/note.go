@@ -12,7 +12,8 @@ import (
 )
 
 // Note describes a unit, and is stored as an annotation on the Deployment of the unit's data grid. It lets a control
-// plane recognize the unit without a record of it, for example after the control plane was rebuilt from documents.
+// plane recognize the unit without a record of it, for example after the control plane lost its state and users applied
+// their package and deployment files again.
 type Note struct {
 	// Unit is the unit's id, and Deployment is the key of its deployment.
 	Unit       string `json:"unit"`
@@ -22,8 +23,8 @@ type Note struct {
 	GridDigest string `json:"grid"`
 	Stateful   bool   `json:"stateful,omitempty"`
 	Replicates bool   `json:"copies,omitempty"`
-	// Nodes are the data grid's node ids. ShardType is the shard type used if the deployment sets
-	// none. Neither can be derived from the documents.
+	// Nodes are the data grid's node ids. ShardType is the shard type used if the deployment sets none. Neither can be
+	// derived from the user's package and deployment files.
 	Nodes     []uint64 `json:"nodes,omitempty"`
 	ShardType string   `json:"shard_type,omitempty"`
 	// Defaults records which default settings the deployment has, so that a control plane that finds the unit plans it
@@ -31,7 +32,7 @@ type Note struct {
 	Defaults model.DeploymentDefaults `json:"defaults,omitzero"`
 	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *model.UnitVolume `json:"volume,omitempty"`
-	// Owner identifies the deployment that owns the volume's claim. It is set only if Volume is set.
+	// Owner identifies the deployment that owns the volume's PersistentVolumeClaim. It is set only if Volume is set.
 	Owner ClaimOwner `json:"owner,omitzero"`
 }
 
@@ -43,13 +44,13 @@ func (n Note) Equal(other Note) bool {
 }
 
 const (
-	// noteManager is a separate field manager for the note, because an apply removes the fields
-	// that its manager omits.
+	// noteManager is a separate field manager for the note. A server-side apply removes the fields that its manager
+	// owns but omits, so with a shared manager our other applies would remove the note.
 	noteManager = "oprc-pm-note"
 	// noteAnnotation holds the Note as JSON, on the Deployment of a data grid.
 	noteAnnotation = "oprc-pm/unit"
-	// maxNoteBytes is the limit of Kubernetes for annotations. We enforce it ourselves, because we store notes, and a
-	// site is not trusted.
+	// maxNoteBytes is the size limit of Kubernetes for annotations. We enforce it ourselves when we read a note,
+	// because its content ends up in our store, and a site is not trusted.
 	maxNoteBytes = 256 << 10
 )
 

@@ -38,7 +38,8 @@ const (
 
 // DataGrid queries the contents of a unit's data grid over one connection.
 type DataGrid struct {
-	// link is nil if there is no data grid, or if the dial failed. In the second case, undialed is the error.
+	// link is the connection to the data grid. It is nil if there is no data grid, or if the dial failed. In the second
+	// case, undialed is the error.
 	link     *link
 	undialed error
 	// probeTimeout is how long the data grid may take to say whether a shard is open. It includes the duration of the

@@ -67,8 +67,9 @@ func agentObstacles(agents []pod) []model.OfflineObstacle {
 	return found
 }
 
-// missingModules returns the modules that a unit's data grid would not get from the agent's cache. As a side effect,
-// the request for each module makes the agent fetch it if it is missing or damaged.
+// missingModules returns an obstacle for each WebAssembly module that a unit's data grid would not get from the agent's
+// cache. As a side effect, asking the agent about a module makes the agent fetch the module if it is missing or
+// damaged.
 func (n *Namespace) missingModules(ctx context.Context, own []pod) (found []model.OfflineObstacle, _ error) {
 	for i := range own {
 		p := &own[i]

@@ -35,9 +35,11 @@ type Config struct {
 	// NoProxy ignores the proxy that the environment variables name. At a site, that proxy is meant for reaching the
 	// control plane, not the local API server.
 	NoProxy bool
-	// Site, if not nil, is the agent through which the API server is reached. Only Namespace applies then.
+	// Site, if not nil, is the agent through which the API server is reached. Of the other fields, only Namespace
+	// applies then.
 	Site *tunnel.Site
-	// GuardImage returns the image for guards in a cluster without a Site, or "". It may be nil.
+	// GuardImage returns the image for the guard (our sidecar in a data grid's pod) in a cluster that is not reached
+	// through an agent, or "". It may be nil.
 	GuardImage func() string
 }
 
@@ -56,7 +58,8 @@ type Namespace struct {
 	links  links
 	// guardImage is Config.GuardImage.
 	guardImage func() string
-	// hasDisks caches the result that checkRelease has succeeded, which means that the platform can write to disk.
+	// hasDisks caches a successful result of checkRelease, which means that the cluster's data grids are new enough to
+	// write to disk.
 	hasDisks    recent[struct{}]
 	isOpenShift recent[bool]
 	waits       waits

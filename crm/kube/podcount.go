@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// CountPods counts the pods of a unit's functions, by function key. It leaves out the functions
-// that have no Deployment: modules and Knative services.
+// CountPods counts the pods of a unit's functions, by function key. It leaves out the functions that have no
+// Deployment: WebAssembly modules and Knative services.
 func (n *Namespace) CountPods(ctx context.Context, id string) (map[string]model.PodCount, error) {
 	u, err := n.unit(ctx, id)
 	if err != nil {

@@ -17,8 +17,8 @@ const (
 	classLabel = "oaas.io/class"
 	// These are the names that the CRM gives to the containers of a data grid and of a function.
 	gridContainer, functionContainer = "odgm", "function"
-	// placeholder is the image of a data grid that the CRM has not written yet. Its tag makes IfNotPresent the
-	// pull policy, unless the CRM sets one.
+	// placeholder is the image in a data grid's Deployment that we have created and the CRM has not filled in yet. Its
+	// tag is not "latest", so Kubernetes defaults the pull policy to IfNotPresent, unless the CRM sets one.
 	placeholder, placeholderTag = "oprc-pm/awaits-crm", ":1"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
@@ -32,12 +32,12 @@ const (
 // Otherwise it would
 //
 //   - start twice, because the CRM rewrites a new Deployment a moment later;
-//   - start before its functions, attract callers as the nearest one, and fail their calls;
+//   - start before its functions, get the calls for which it is the nearest data grid, and fail them;
 //   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
 // The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
-// claim is the claim to mount, or "" for objects in memory. Of settings, only the limits are used.
-// Of functions, only the modules in an agent's cache are used.
+// claim is the PersistentVolumeClaim to mount, or "" for objects in memory. Of settings, only the
+// limits are used. Of functions, only the URLs of WebAssembly modules in an agent's cache are used.
 func (n *Namespace) PrepareGrid(ctx context.Context, id, class, claim string, settings *model.UnitODGM, functions ...model.FunctionDeploymentSpec) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
@@ -75,8 +75,8 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, s
 	if err := n.limitGrid(ctx, gridName(base), settings); err != nil {
 		return err
 	}
-	// Apply these fields again under a second field manager. The main manager omits them in its next apply, which would
-	// otherwise remove them.
+	// Apply the grace period and the volume mount again, under a second field manager. The main manager omits these
+	// fields in its next apply, which would otherwise remove them.
 	owner := softManager
 	pod = map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}
 	spec = map[string]any{"template": map[string]any{"spec": pod}}
@@ -123,7 +123,8 @@ func (n *Namespace) StartGrid(ctx context.Context, s *State, v *model.UnitVolume
 	if err != nil {
 		return err
 	}
-	// Stop waiting for the functions after functionStartTimeout, unless another unit still serves from the same volume.
+	// Stop waiting for the functions after functionStartTimeout. But keep waiting if another unit still serves from the
+	// same volume, because starting this data grid would stop that one.
 	if !ready && (len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < functionStartTimeout) {
 		return notYet("the unit's data grid begins when its functions are ready")
 	}
@@ -133,7 +134,8 @@ func (n *Namespace) StartGrid(ctx context.Context, s *State, v *model.UnitVolume
 			return err
 		}
 	}
-	// The guard is added only now, because it needs environment variables that the CRM has written.
+	// The guard (our sidecar that protects the volume) is added only now, because it needs environment variables that
+	// the CRM has written.
 	if err := n.addGuard(ctx, grid, v, defaults); err != nil {
 		return err
 	}

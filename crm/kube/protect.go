@@ -23,7 +23,8 @@ const (
 
 // Protect is called once a unit has started. It pauses the data grid's Deployment, so that no later change stops the
 // data grid. It gives the functions readiness probes and preStop hooks, so that they are replaced without failed
-// invocations. The CRM often creates a new unit twice, so Protect also stops what is left of the first data grid.
+// invocations. The CRM often rewrites a new unit's Deployments right after creating them, which starts a second data
+// grid pod. So Protect also stops what is left of the first pod.
 func (n *Namespace) Protect(ctx context.Context, s *State) error {
 	u := s.seen
 	if u == nil {
@@ -63,8 +64,8 @@ func (n *Namespace) pauseGrid(ctx context.Context, u *unit) error {
 	case grid.Spec.Paused:
 		return nil
 	case grid.Spec.Replicas == 0, grid.Status.Replicas == 0 && find(grid.Status.Conditions, "ReplicaFailure").Status == "True":
-		// There is no pod and none is coming, so there is nothing to keep. The change may even be
-		// what makes room for one.
+		// There is no pod and none is coming, so there is no pod to protect. Leave the Deployment unpaused: the coming
+		// change may even be what lets a pod start.
 		return nil
 	case !grid.settled():
 		return notYet("the unit's data grid is being created or replaced")
@@ -74,7 +75,8 @@ func (n *Namespace) pauseGrid(ctx context.Context, u *unit) error {
 	return err
 }
 
-// endSurplus stops terminating data grids that would keep serving next to the running one.
+// endSurplus shortens the grace period of a unit's terminating data grid pods, which would otherwise keep serving next
+// to the running one.
 func (n *Namespace) endSurplus(ctx context.Context, u *unit) error {
 	if !u.wantsGrid() {
 		return nil
@@ -87,7 +89,8 @@ func (n *Namespace) endSurplus(ctx context.Context, u *unit) error {
 	case stay == 0:
 		return notYet("the unit has no data grid yet")
 	case stay > 1:
-		// Somebody paused the Deployment in the middle of a replacement.
+		// Several pods that are not terminating mean that somebody paused the Deployment while one pod was replacing
+		// another.
 		return notYet("%d data grids of the unit run side by side", stay)
 	}
 	return n.endLingering(ctx, grids)

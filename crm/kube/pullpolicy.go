@@ -10,7 +10,8 @@ import (
 
 const (
 	pullAlways = "Always"
-	// pullManager is the field manager with which we replace such a defaulted imagePullPolicy.
+	// pullManager is the field manager with which we replace an imagePullPolicy that Kubernetes has defaulted to
+	// Always.
 	pullManager = "oprc-pm-pull"
 )
 

@@ -31,7 +31,7 @@ type Trouble struct {
 func troubled(reason, message string) Trouble { return Trouble{Reason: reason, Message: message} }
 
 // blame stores found in t, unless t already holds a problem. function is the key of the affected function, or "" for
-// the data grid. If named is true, the message is prefixed with that part's name.
+// the data grid. If named is true, the message is prefixed with the function's key, or with the word for the data grid.
 func (t *Trouble) blame(found Trouble, function string, named bool) {
 	if found.Message == "" || t.Message != "" {
 		return
@@ -134,8 +134,8 @@ func (p *pod) initTrouble() (name string, _ Trouble) {
 
 func (p *pod) image(name string) string { return cmp.Or(p.Spec.named(name), &container{}).Image }
 
-// trouble returns why a container is not running. After a crash it is shown as terminated, then as
-// waiting, then as running until the next crash.
+// trouble returns why a container is not running. It also checks the container's last state, because after a crash
+// Kubernetes shows the container as terminated, then as waiting, then as running until the next crash.
 func (c *containerStatus) trouble(image string) Trouble {
 	ended := cmp.Or(c.State.Terminated, c.LastState.Terminated)
 	waiting := c.State.Waiting
@@ -159,8 +159,8 @@ func times(restarts int) string {
 	return fmt.Sprintf(" (%d times)", restarts)
 }
 
-// pullCause returns the last cause in an image pull message, which is a chain of causes. Between
-// two attempts, the same message gets a longer prefix.
+// pullCause returns the last cause in an image pull message, which is a chain of causes. Only that end is stable: while
+// the kubelet backs off between two attempts, it reports the same message with a longer prefix.
 func pullCause(message string) string {
 	message = oneLine(message)
 	at := strings.LastIndex(message, ": ")

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// askedAnnotation is changed on a ClassRuntime whose objects are all missing, to make the CRM reconcile it.
+	// askedAnnotation is changed on a ClassRuntime (the CRM's custom resource for a unit) whose Kubernetes objects are
+	// all missing, to make the CRM reconcile it.
 	askedAnnotation = "oprc-pm/asked-again"
 	// askedAddon is a dummy add-on that no CRM knows. Adding it to a ClassRuntime's spec, or removing it, makes the CRM
 	// rewrite the unit's objects.
@@ -48,7 +49,8 @@ func (n *Namespace) RecreateMissing(ctx context.Context, id string, functions []
 		if err != nil || len(pods) > 0 {
 			return err
 		}
-		// There is no pod to keep, so allow a new one.
+		// The data grid's Deployment is paused or scaled to 0, and has no pod that we must protect. Drop those
+		// settings, so that it starts a new pod.
 		return n.apply(ctx, manager, grid, true, map[string]any{})
 	}
 	complete := !u.lacksFunction() && (grid != nil || !u.wantsGrid())
@@ -74,8 +76,8 @@ func (n *Namespace) RecreateMissing(ctx context.Context, id string, functions []
 	return n.merge(ctx, name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 }
 
-// prepareAgain does the work of PrepareGrid for a unit whose data grid Deployment was deleted. A missing claim is no
-// error here; the status of the new pod reports it.
+// prepareAgain does the work of PrepareGrid for a unit whose data grid Deployment was deleted. A missing
+// PersistentVolumeClaim is no error here; the status of the new pod reports it.
 func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.UnitVolume, settings *model.UnitODGM, functions []model.FunctionDeploymentSpec) error {
 	name := ""
 	if volume != nil {
@@ -91,9 +93,9 @@ func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.Uni
 	return nil
 }
 
-// awaitEnd waits for the pod of a deleted data grid Deployment, which keeps serving for a while. If
-// a second pod started next to it, callers would keep calling the first one forever, even after it
-// is gone.
+// awaitEnd returns ErrNotYet while the pod of a deleted data grid Deployment is still terminating, because that pod
+// keeps serving for a while. If a second pod started next to it, callers would keep calling the first one forever, even
+// after it is gone.
 func (n *Namespace) awaitEnd(ctx context.Context, u *unit) error {
 	if !u.wantsGrid() {
 		return nil

@@ -22,8 +22,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// This file reads and writes the objects of a namespace. The frequent answers are decoded straight into our types,
-// because the dynamic client would parse each several times.
+// This file reads and writes the objects of a namespace. Responses to frequent requests are decoded straight into our
+// types, because the dynamic client would parse each several times.
 
 func (n *Namespace) of(r resource) dynamic.ResourceInterface {
 	return n.client.Resource(schema.GroupVersionResource(r)).Namespace(n.name)
@@ -120,7 +120,7 @@ func (n *Namespace) about(request *rest.Request, r resource) *rest.Request {
 }
 
 // answerBuffers pools the buffers for responses, up to a size of keptAnswerBytes. client-go would allocate each
-// response twice, and collecting that garbage costs much CPU on a leader with a large heap.
+// response twice, and collecting that garbage costs much CPU on a control plane node with a large heap.
 var answerBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 const keptAnswerBytes = 256 << 10
@@ -197,7 +197,7 @@ func create[T any](ctx context.Context, n *Namespace, r resource, object map[str
 	return made.Object, err
 }
 
-// apply sets the given fields of a Deployment by server-side apply, as the field manager manager. It changes only the
+// apply sets the given fields of a Deployment by server-side apply, under the given field manager. It changes only the
 // version that the caller has seen: if the Deployment has changed since, the caller must read it again, and if it is
 // gone, it is not recreated.
 func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment, force bool, spec map[string]any) error {

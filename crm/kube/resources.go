@@ -26,7 +26,8 @@ func (r resource) name() string {
 	return r.Resource + "." + r.Group
 }
 
-// ownerLabel holds the name of the ClassRuntime on all objects that the CRM creates for it.
+// ownerLabel is on all objects that the CRM creates for a ClassRuntime (its custom resource for a unit), and holds the
+// ClassRuntime's name.
 const ownerLabel = "oaas.io/owner"
 
 // The types below have only the fields that this package reads.
@@ -206,7 +207,7 @@ type pod struct {
 func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
 
 // ready reports whether a pod is Ready and not terminating. A data grid's pod also counts as ready if only its guard
-// container is not, because it serves without the guard.
+// (our sidecar container) is not ready, because the data grid serves without the guard.
 func (p *pod) ready() bool {
 	guard := p.statusOf(guardContainer)
 	lacksOnlyGuard := guard.Name != "" && !guard.Ready && p.statusOf(gridContainer).Ready

@@ -17,8 +17,8 @@ const (
 	restartManager = "oprc-pm-restart"
 )
 
-// Restart replaces the pod of a data grid on a volume, which thereby gets the CRM's current image and variables.
-// known is the image that PrepareRestart has returned, or "".
+// Restart replaces the pod of a data grid on a volume. The new pod gets the data grid image and environment variables
+// that the CRM uses now. known is the image that PrepareRestart has returned, or "".
 func (n *Namespace) Restart(ctx context.Context, id, known string) error {
 	u, err := n.rewritten(ctx, id, known)
 	if err != nil {
@@ -45,8 +45,8 @@ func (n *Namespace) Restart(ctx context.Context, id, known string) error {
 }
 
 // rewritten makes the CRM rewrite the paused Deployment of a data grid, and returns the updated unit. That is the only
-// way to learn the CRM's current image and settings. It skips the rewrite if the Deployment already has the image
-// known.
+// way to learn which data grid image and settings the CRM uses now. It skips the rewrite if the Deployment's image
+// already equals the parameter known.
 func (n *Namespace) rewritten(ctx context.Context, id, known string) (*unit, error) {
 	u, err := n.restartable(ctx, id)
 	if err == nil {
@@ -86,7 +86,8 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 
 // deleteEndedPods deletes the terminated pods that an eviction or a shutdown has left behind. Call it before a
 // Deployment's pod is replaced. With the strategy Recreate, Kubernetes reconciles a Deployment again when its last pod
-// is gone, and it counts terminated pods too. So it would stop the running pod, and start no new one for minutes.
+// is gone, and it counts terminated pods too. So if they remained, Kubernetes would stop the running pod, and start no
+// new one for minutes.
 func (n *Namespace) deleteEndedPods(ctx context.Context, d *deployment) error {
 	for deleted := podsPerPage; deleted == podsPerPage; {
 		left, err := n.pageOfPods(ctx, d.selector(), endedPods)

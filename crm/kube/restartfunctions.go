@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// RestartFunctions has Kubernetes replace the pods of a unit's functions, each as soon as its
-// successor is ready. It leaves the ClassRuntime alone, so the CRM rewrites nothing and the data
-// grid stays. A function that can't be restarted does not stop the others.
+// RestartFunctions has Kubernetes replace the pods of a unit's functions, each as soon as its successor is ready. It
+// leaves the ClassRuntime (the CRM's custom resource) alone, so the CRM rewrites nothing and the data grid keeps
+// running. If one function can't be restarted, the others still are.
 func (n *Namespace) RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error) {
 	u, err := n.created(ctx, id)
 	if err != nil {
@@ -89,8 +89,8 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 	return model.ClusterRestart{State: state}, nil
 }
 
-// created is like changeable, for a unit that the control plane has a record of. If the unit does not exist in the
-// cluster, it returns ErrNotYet instead of ErrNotFound.
+// created reads a unit in order to change it, as changeable does. It is for a unit that the control plane has a record
+// of, so if the unit does not exist in the cluster, it returns ErrNotYet instead of ErrNotFound.
 func (n *Namespace) created(ctx context.Context, id string) (*unit, error) {
 	u, err := n.changeable(ctx, id)
 	if errors.Is(err, ErrNotFound) {

@@ -10,26 +10,28 @@ import (
 )
 
 const (
-	// restoreAnnotation holds the id of the restore that created a claim.
+	// restoreAnnotation on a claim (PersistentVolumeClaim) holds the id of the restore that created the claim.
 	restoreAnnotation = "oprc-pm/restore"
-	// savedAnnotation on a replaced claim holds the id of the backup that has its objects.
+	// savedAnnotation is set on an old claim that a restore has replaced with a new one. It holds the id of the backup
+	// in which the old claim's objects were saved.
 	savedAnnotation = "oprc-pm/saved-as"
 )
 
-// ErrNotSwitched means that a restore has not made its new claim the live one, and can now only be canceled. Such an
-// error also matches ErrInvalid.
+// ErrNotSwitched means that a restore has not made its new claim the live one (the claim that the unit serves from),
+// and can now only be canceled. Such an error also matches ErrInvalid.
 var ErrNotSwitched = errors.New("the restore has not switched")
 
 func notSwitched(message string) error {
 	return &Error{Kind: ErrInvalid, Message: message, Err: ErrNotSwitched}
 }
 
-// Restoration performs the Kubernetes steps of restoring one backup: it creates a second claim, runs a data grid to
-// fill it, and switches the unit to it. Each step may be repeated, and returns ErrNotYet while it waits for Kubernetes.
+// Restoration performs the Kubernetes steps of restoring one backup: it creates a second claim, fills it through a
+// temporary "isolated" data grid that gets no calls from applications, and switches the unit to that claim. Each step
+// may be repeated, and returns ErrNotYet while it waits for Kubernetes.
 type Restoration struct {
 	n *Namespace
 	RestoreTarget
-	// livePod is the pod whose guard CheckDiskSpace last asked for the free disk space.
+	// livePod is the pod in which CheckDiskSpace last measured the free disk space, by asking the pod's guard sidecar.
 	livePod string
 }
 
@@ -37,8 +39,8 @@ type Restoration struct {
 type RestoreTarget struct {
 	// ID is the id of the restore. Claim is the name of the claim that receives the backup's objects.
 	ID, Claim string
-	// Unit is the unit to restore. It must have the id that its CRM has given it, its deployment, its class and its
-	// volume.
+	// Unit is the unit to restore. Its ID must be the id that the CRM knows it by, and its deployment key, class and
+	// volume must be set.
 	Unit model.DeploymentUnit
 }
 
@@ -47,9 +49,9 @@ func (n *Namespace) Restoration(target RestoreTarget) *Restoration {
 	return &Restoration{n: n, RestoreTarget: target}
 }
 
-// ClaimsForRestore returns the claims that a restore would use for a unit. It changes nothing. Of the volume's two
-// claim names, the new claim gets the one that the data grid does not mount. Otherwise a pod that waits for a lost
-// claim would start on the new claim while it is only half filled.
+// ClaimsForRestore returns the claims that a restore would use for a unit. It changes nothing. A volume has two
+// possible claim names, and the new claim gets the one that the data grid does not mount. Otherwise, if the mounted
+// claim was lost, the pod that waits for it would start on the new claim while that is only half filled.
 func (n *Namespace) ClaimsForRestore(ctx context.Context, id string) (none model.RestoreClaims, _ error) {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -100,13 +102,14 @@ func (r *Restoration) MarkSaved(ctx context.Context, name, backup string) error 
 // Namespace returns the name of the namespace, for messages.
 func (r *Restoration) Namespace() string { return r.n.Name() }
 
-// isOwn reports whether this restore has created a claim, which may be nil.
+// isOwn reports whether this restore has created the claim c. c may be nil.
 func (r *Restoration) isOwn(c *claim) bool {
 	return c != nil && !c.Metadata.deleting() && c.Metadata.Annotations[restoreAnnotation] == r.ID
 }
 
 // CreateClaim creates the claim that receives the backup's objects. If a claim of that name is left from an earlier
-// restore, it deletes that claim first, but never while its objects are yet to be saved in a backup.
+// restore, it deletes that claim first. But if a unit has served from that claim, it waits until the claim's objects
+// are saved in a backup.
 func (r *Restoration) CreateClaim(ctx context.Context) error {
 	pair, err := r.n.claimsOf(ctx, r.Claim)
 	if err != nil {
@@ -128,7 +131,7 @@ func (r *Restoration) CreateClaim(ctx context.Context) error {
 			return err
 		}
 	}
-	// Kubernetes keeps the claim while an isolated data grid uses it.
+	// Kubernetes keeps a deleted claim while a pod uses it, so stop the isolated data grid.
 	return cmp.Or(r.stopIsolated(ctx), notYet("claim %s is being deleted", r.Claim))
 }
 
@@ -181,8 +184,8 @@ func (r *Restoration) Switch(ctx context.Context, objection string) error {
 	}
 	// Annotate the old claim as replaced too, so that it does not become live again if the new claim is lost.
 	if old != nil && old.Metadata.Annotations[asideAnnotation] == "" {
-		// Forget which backup has the old claim's objects: a person may have put the claim back into use since that
-		// backup.
+		// Clear savedAnnotation on the old claim. A person may have put the claim back into use since that backup, so
+		// the backup may lack some of its objects.
 		aside := map[string]any{asideAnnotation: asideReplaced, savedAnnotation: nil}
 		if err := r.n.annotate(ctx, old.Metadata.Name, "", aside); err != nil {
 			return err

@@ -11,14 +11,15 @@ import (
 // at once.
 const restoreReserve = 256 << 20
 
-// evictionPercent is the percentage of free disk space at which the kubelet of k3s evicts pods. We assume it, because
-// the agent may not read the kubelet's setting.
+// evictionPercent is the percentage of free disk space at which the kubelet of k3s evicts pods. We assume this value,
+// because a site's agent has no permission to read the kubelet's setting.
 const evictionPercent = 5
 
-// sharedDiskSpace returns the space that a restore may use on the disk of a unit's claim, and the pod whose guard has
-// reported it. It returns nil unless the guard's report shows that a second claim may share that disk. known is the pod
-// from an earlier call, or "". Passing it avoids listing the pods again, which would use more of a slow uplink than the
-// restore itself.
+// sharedDiskSpace returns the space that a restore may use on the disk of a unit's claim (PersistentVolumeClaim), and
+// the pod in which it was measured. It asks the guard, our sidecar in the data grid's pod. It returns nil unless the
+// claim is only a folder on a shared disk, which the restore's second claim may fill too. known is the pod from an
+// earlier call, or "". Passing it avoids listing the pods again, which would use more of a slow uplink than the restore
+// itself.
 func (n *Namespace) sharedDiskSpace(ctx context.Context, id, known string) (_ *model.RestoreRoom, pod string) {
 	grid := Grid{Pod: known}
 	if known == "" {
@@ -44,7 +45,8 @@ func spareOn(disk model.DiskSpace) int64 {
 	return disk.Free - (disk.Used+disk.Free)/100*evictionPercent - restoreReserve
 }
 
-// CheckDiskSpace returns ErrNotSwitched if the restore is about to fill the disk that the live claim is on.
+// CheckDiskSpace returns ErrNotSwitched if the restore is about to fill up the disk that its new claim shares with the
+// claim that the unit serves from.
 func (r *Restoration) CheckDiskSpace(ctx context.Context) error {
 	var room *model.RestoreRoom
 	if room, r.livePod = r.n.sharedDiskSpace(ctx, r.Unit.ID, r.livePod); room != nil && room.Spare <= 0 {

@@ -10,7 +10,8 @@ type Rule struct {
 	Group    string
 	Resource string
 	Verbs    []string
-	// Optional: in-place changes work without it. A Role that was granted long ago may lack it.
+	// Optional means that units can be changed in place without this permission. A Role that was granted long ago may
+	// lack it.
 	Optional bool
 }
 

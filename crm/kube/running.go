@@ -15,8 +15,8 @@ import (
 // RunningGrid finds the data grid that serves a unit. Callers must not cache the result between users' requests,
 // because a pod that was replaced keeps answering for half a minute. A *model.Error means that no data grid is running.
 func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGrid, error) {
-	// Bypass the client's rate limiter, so that users' requests don't use up the rate that the dispatcher needs. The
-	// HTTP API limits those requests itself.
+	// Bypass the client's rate limiter, so that users' requests don't use up the rate that is needed to deploy and
+	// observe units. Our HTTP API limits users' requests itself.
 	answer := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods").
 		Param("labelSelector", "app="+gridName(baseName(runtimeName(id)))).Param("fieldSelector", livePods).Throttle(nil).Do(ctx)
 	if err := answer.Error(); err != nil {

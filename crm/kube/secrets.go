@@ -13,14 +13,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The CRM knows nothing about secrets, so both it and we write to a function's Deployment. The Deployment stays paused
-// from our write until the CRM's, because a pod must never start with only one of the two changes.
+// The CRM knows nothing about secrets, so a change of a function with secrets takes two writes to its Deployment: we
+// write the secrets, and the CRM writes the rest. The Deployment stays paused from our write until the CRM's, because a
+// pod must never start with only one of the two changes.
 
 const (
 	// secretsManager is the field manager that owns a function's secrets, and the field paused while they change.
 	secretsManager = "oprc-pm-secrets"
-	// pausedLabel marks a Deployment that is paused for a change of its secrets. Its value is the name of the
-	// ClassRuntime.
+	// pausedLabel marks a Deployment that is paused for a change of its secrets. Its value is the name of the unit's
+	// ClassRuntime (the CRM's custom resource).
 	pausedLabel = "oprc-pm/awaits-crm"
 	// secretsAnnotation on a ClassRuntime holds the names of its functions' secrets, for which its spec has no field.
 	// RecreateMissing needs them even if the caller no longer knows the unit's spec.
@@ -93,7 +94,7 @@ func secretFields(f model.FunctionDeploymentSpec, now *container) (container, po
 	return container, pod
 }
 
-// readSecrets fills in the secrets of a ClassRuntime's functions from secretsAnnotation.
+// readSecrets fills in the names of the Secrets of a ClassRuntime's functions from secretsAnnotation.
 func (r *classRuntime) readSecrets() {
 	var noted map[string]secretNames
 	if text := r.Metadata.Annotations[secretsAnnotation]; text == "" || json.Unmarshal([]byte(text), &noted) != nil {
@@ -196,10 +197,10 @@ func (u *unit) lostItsSecrets(i int) bool {
 		d.hasSecretsOf(model.FunctionDeploymentSpec{}) && d.Spec.Template.Spec.function().ReadinessProbe == nil
 }
 
-// SyncSecrets resumes each function that is paused for its secrets, once the CRM has written its Deployment. It deletes
-// a Deployment that the CRM has recreated without secrets, because a rolling update would leave the old pods answering
-// for as long as a Secret is missing. RecreateMissing then has that Deployment recreated. functions is the desired
-// spec.
+// SyncSecrets resumes each function that is paused for its secrets, once the CRM has written its Deployment. If the CRM
+// has recreated a Deployment without secrets, SyncSecrets deletes it instead of updating it: in a rolling update, the
+// pods without secrets would keep answering for as long as a missing Secret keeps the new pods from starting.
+// RecreateMissing then has that Deployment recreated. functions is the desired spec.
 func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -223,7 +224,7 @@ func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []mode
 }
 
 func (n *Namespace) resume(ctx context.Context, u *unit, i int, f model.FunctionDeploymentSpec) error {
-	// The CRM creates the ClassRuntime of a new unit without the annotation.
+	// The CRM creates the ClassRuntime of a new unit without secretsAnnotation, so add it now.
 	if noted := &u.runtime.Spec.Functions[i]; !secretsOf(*noted).equal(secretsOf(f)) {
 		noted.Secrets, noted.PullSecrets = f.Secrets, f.PullSecrets
 		_, meta := splitSecrets(u.runtime.Spec.Functions)

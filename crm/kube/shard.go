@@ -73,7 +73,8 @@ func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, li
 
 // Get returns an object whose Size is at most maxBytes.
 func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model.Object, found bool, err error) {
-	// Allow a response that is larger than maxBytes, because it also holds the object's triggers.
+	// Allow a response that is somewhat larger than maxBytes, because it holds the object's triggers in addition to its
+	// entries.
 	answer, err := s.call(ctx, getMethod, gridwire.AppendText(s.of.request(), 4, id), maxBytes+maxBytes/4+4096)
 	if err == nil {
 		if o, err = gridwire.ReadObject(answer, maxBytes); err != nil && !errors.Is(err, gridwire.ErrTooManyEntries) {

@@ -16,8 +16,9 @@ import (
 )
 
 // A port-forward consists of two SPDY 3.1 streams: one for the kubelet's error, and one for the data. This file
-// implements only that much of SPDY. The Kubernetes library takes a megabyte and eight goroutines for each connection,
-// and trusts its peer: it decompresses headers of any size, and accepts any number of streams.
+// implements only that much of SPDY. We don't use the Kubernetes library, because it takes a megabyte and eight
+// goroutines for each connection, and trusts its peer: it decompresses headers of any size, and accepts any number of
+// streams.
 
 const (
 	spdyHeaderBytes = 8
@@ -66,7 +67,8 @@ func newPodConn(conn io.ReadWriteCloser) *podConn {
 	return &podConn{streamConn: streamConn{conn}, in: bufio.NewReader(conn)}
 }
 
-// open opens the two streams to a port. A kubelet drops the frames of a stream that it has not replied to.
+// open opens the two streams to a port. It waits for the kubelet's reply to each, because a kubelet drops the frames of
+// a stream that it has not replied to.
 func (c *podConn) open(port int64) error {
 	if err := c.openStream(errorStream, zlibStart, "error", port); err != nil {
 		return err
@@ -127,7 +129,7 @@ func (c *podConn) sendLocked(head uint32, flags byte, payload []byte) error {
 	return err
 }
 
-// Write implements net.Conn. Kubernetes has no flow control in SPDY.
+// Write implements net.Conn. It does not wait for a send window, because the SPDY of Kubernetes has no flow control.
 func (c *podConn) Write(p []byte) (n int, _ error) {
 	for chunk := range slices.Chunk(p, spdyChunk) {
 		if err := c.send(dataStream, 0, chunk); err != nil {

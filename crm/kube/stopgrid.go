@@ -15,14 +15,14 @@ import (
 // terminating a pod.
 const endPollInterval, endWait = 50 * time.Millisecond, time.Second
 
-// StopGrid stops the data grid of a unit that is about to be deleted, and reports whether it is
-// gone. Call it until it returns true, and then delete the unit. In the opposite order, the data
-// grid would keep accepting calls for half a minute without functions to serve them.
+// StopGrid stops the data grid of a unit that is about to be deleted, and reports whether it is gone. Call it until it
+// returns true, and then delete the unit. In the opposite order, the data grid would keep accepting calls for half a
+// minute without functions to serve them.
 //
-// A pod that is deleted directly gets replaced, so the desired count must be zero first. But then
-// its ReplicaSet deletes it with the full grace period, and a shorter one is ignored after that.
-// So a pod that did not get the short grace period from PrepareGrid is first detached from its
-// ReplicaSet; a paused Deployment creates no other.
+// A pod that is deleted directly gets replaced, so normally the Deployment is scaled to zero. But then the ReplicaSet
+// deletes the pod with the pod's own grace period, and a later deletion can't shorten that. This is fine if PrepareGrid
+// gave the pod a short grace period. Any other pod is first detached from its ReplicaSet, and then deleted with a short
+// grace period. The Deployment is paused, so it creates no new ReplicaSet.
 func (n *Namespace) StopGrid(ctx context.Context, id string) (gone bool, err error) {
 	u, err := n.unit(ctx, id)
 	switch {

@@ -40,7 +40,7 @@ func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 }
 
 // changeable reads a unit for a call that will change it. It fails if the unit is being deleted: the call is too late
-// for that unit, and too early for a successor with the same id.
+// for that unit, and too early for a new unit that will get the same id.
 func (n *Namespace) changeable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if err == nil && u.runtime.Metadata.deleting() {
@@ -99,8 +99,9 @@ func (u *unit) lacksFunction() bool {
 	return false
 }
 
-// wantsGrid reports whether the CRM creates a data grid for the unit. The ClassRuntime's add-ons can disable the data
-// grid. The CRM's own settings can too; we see that from the environment of the functions that it has created.
+// wantsGrid reports whether the CRM creates a data grid for the unit. The add-ons in the unit's ClassRuntime can
+// disable the data grid. The CRM's own settings can too; in that case, the functions that it has created lack the
+// environment variable ODGM_ENABLED.
 func (u *unit) wantsGrid() bool {
 	isGrid := func(addon string) bool { return strings.EqualFold(addon, "odgm") }
 	if u.runtime.Spec.Addons != nil && !slices.ContainsFunc(u.runtime.Spec.Addons, isGrid) {

@@ -12,7 +12,7 @@ import (
 
 // State is the observed state of a unit.
 type State struct {
-	// Found means that the unit's ClassRuntime exists.
+	// Found means that the unit's ClassRuntime (the CRM's custom resource for it) exists.
 	Found bool
 	// PartsMissing means that the ClassRuntime exists, but some objects that the CRM created for it are gone.
 	// RecreateMissing repairs that.
@@ -35,8 +35,8 @@ type State struct {
 	// to work yet; see ResolveImageTrial.
 	Images       model.UnitImages
 	ImageOnTrial bool
-	// GuardFailure says why the data grid can't start, if the containers that we added may be the cause; see
-	// DowngradeGuard.
+	// GuardFailure says why the data grid can't start, if the containers that we added to its pod, such as the guard
+	// sidecar, may be the cause; see DowngradeGuard.
 	GuardFailure Trouble
 	// CPULimitRefused means that a quota or a LimitRange refuses the data grid's pod because of its CPU limit; see
 	// DropCPULimit.
@@ -55,7 +55,8 @@ type State struct {
 	NeedsSecretSync bool
 	// Trouble explains why something cannot start. It is empty if nothing is wrong.
 	Trouble
-	// Grid is the unit's data grid, and Note is the note attached to it.
+	// Grid is the pod of the unit's data grid. Note is the description of the unit that we store as an annotation on
+	// the data grid's Deployment.
 	Grid Grid
 	Note Note
 	// seen holds the objects that ObserveUnit has read, or nil if the unit is gone or being deleted. The steps that
@@ -78,10 +79,11 @@ type Grid struct {
 	Started  time.Time
 	Restarts int
 	Ready    bool
-	// Claim is the claim that the pod mounts, or "".
+	// Claim is the PersistentVolumeClaim that the pod mounts, or "".
 	Claim string
 	Guard GuardState
-	// Image is the image of the data grid's container. GuardImage is the image of the guard, or empty without a guard.
+	// Image is the image of the data grid's container. GuardImage is the image of the guard (our sidecar that protects
+	// the volume), or empty if the pod has no guard.
 	Image, GuardImage string
 	// CPULimit is the CPU limit of the data grid's container, or "".
 	CPULimit model.Quantity
@@ -123,7 +125,8 @@ func (n *Namespace) ObserveUnit(ctx context.Context, id string, functions []mode
 func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State {
 	s := State{Found: true, Ready: true, Protected: true, UpToDate: true, SpecApplied: true, Generation: u.runtime.Metadata.Generation, seen: u}
 	if !sameGrid(u.runtime.Spec.Functions, functions) {
-		// This change is not possible in place. Report on the existing functions instead.
+		// The desired functions can't be reached by a change in place, because they need another data grid. Report the
+		// state of the existing functions instead.
 		s.UpToDate, s.SpecApplied, functions = false, false, u.runtime.Spec.Functions
 	}
 	inPlace, differs := s.SpecApplied, !sameFunctions(u.runtime.Spec.Functions, functions)
@@ -198,8 +201,8 @@ func (u *unit) observeGrid(s *State, own []pod) {
 // made reports whether the CRM has created the unit. Until then nothing counts as missing.
 func (u *unit) made() bool { return u.runtime.Status.Phase != "" }
 
-// mayWaitForEver reports whether a data grid is paused without a pod. If it has no ReplicaSet, it
-// will never get a pod.
+// mayWaitForEver reports whether a data grid's Deployment is paused and has no pod. Unless it already has a ReplicaSet,
+// it will never get a pod.
 func (d *deployment) mayWaitForEver() bool {
 	return d.Spec.Paused && d.Spec.Replicas > 0 && d.Status.Replicas == 0
 }
@@ -214,8 +217,8 @@ func podsOf(all []pod, app string) []pod {
 	return own
 }
 
-// mayAnswer reports whether a pod can still answer calls. A stopping pod can, because the data grid
-// keeps its connection to it.
+// mayAnswer reports whether a pod can still answer calls. A function's terminating pod can, because the data grid keeps
+// its connection to that pod.
 func (p *pod) mayAnswer() bool {
 	return !p.onLostMachine() && slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.State.Running != nil })
 }

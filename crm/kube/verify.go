@@ -26,7 +26,7 @@ const (
 	capabilitiesMethod = "/oprc.DataService/Capabilities"
 	releaseVariable    = "ODGM_EVENT_PIPELINE_ENABLED"
 	// valueMethod is the gRPC method that reads one entry. Its protobuf fields are a collection (1), partition (2), key
-	// (5) and object id (6). It answers IsNotFound only if the shard is not open.
+	// (5) and object id (6). It returns the gRPC code NotFound only if the shard is not open.
 	valueMethod = "/oprc.DataService/GetValue"
 	// shardProbeTimeout is how long a data grid may take to say whether a shard is open, on a fast network.
 	shardProbeTimeout = 2 * time.Second
@@ -44,9 +44,10 @@ var ErrGridUnreachable = errors.New("unchecked")
 // ErrShardDamaged is the cause of VerifyGrid's error if the data grid rejects the files of a shard as corrupt.
 var ErrShardDamaged = errors.New("damaged")
 
-// VerifyGrid checks that a data grid mounts the right claim, writes to disk and has opened all shards. Kubernetes
-// considers it ready without any of these. It checks the pods that ObserveUnit has seen, because the caller records the
-// result for the process in those pods. Errors: ErrNoVolume, ErrNotYet.
+// VerifyGrid checks that a data grid mounts the right PersistentVolumeClaim, writes to disk and has opened all shards.
+// Kubernetes considers it ready without any of these. It checks the pods that ObserveUnit has stored in s instead of
+// listing them again, because the caller records the result for the data grid process in those pods. Errors:
+// ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *model.UnitVolume) error {
 	base, grids := baseName(runtimeName(id)), s.gridPods
 	if slices.ContainsFunc(grids, func(p pod) bool { return !p.Spec.isOn(v.Claim) }) {

@@ -18,9 +18,11 @@ import (
 
 const (
 	// gatherTimeout limits GatherVitals, so that the agent answers before the leader's request times out. guardsAtOnce
-	// limits how many guards the agent asks in parallel.
+	// limits how many guards (our sidecars in the data grids' pods, which report on their volumes) the agent asks in
+	// parallel.
 	gatherTimeout, guardsAtOnce = 10 * time.Second, 8
-	// localPath is the storage class of k3s. It neither enforces nor expands the size of a claim.
+	// localPath is the default storage class of k3s. It neither enforces nor expands the size of a claim
+	// (PersistentVolumeClaim).
 	localPath = "local-path"
 )
 
@@ -31,13 +33,13 @@ type Vitals struct {
 	ClockAhead time.Duration
 }
 
-// AskVitals asks the agent of a site.
+// AskVitals asks a site's agent for the site's vitals, and measures the offset of the site's clock.
 func (n *Namespace) AskVitals(ctx context.Context) (v Vitals, _ error) {
 	if err := n.askAgent(ctx, tunnel.VitalsPath, &v.Vitals); err != nil {
 		return v, err
 	}
 	// Send a request only to learn the site's clock from the Date header. Any response has one, even a refusal, and
-	// this path gives the shortest.
+	// this path gives the shortest response.
 	n.raw.Get().AbsPath("/livez/ping").MaxRetries(0).Timeout(callTimeout).Do(ctx)
 	v.ClockAhead = n.clockAhead()
 	return v, nil
@@ -61,8 +63,9 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 		if report.WriteFingerprint != "" {
 			v.WriteFingerprints[guarded[i].Spec.claim()] = report.WriteFingerprint
 		}
-		// Leave delivered publications out of the digest. The leader knows what it has delivered, and a changed digest
-		// would make it poll every unit, which costs more traffic than the deliveries.
+		// The field Published says which publications (sets of objects that the control plane sends to sites) the guard
+		// has received. Leave it out of the digest. The leader knows what it has delivered, and a changed digest would
+		// make it poll every unit, which costs more traffic than the deliveries.
 		report.Disk.Published = ""
 		digest := fnv.New64a()
 		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
@@ -127,9 +130,10 @@ func (n *Namespace) noteEviction(ctx context.Context, all []pod) {
 	}
 }
 
-// evictedFor returns "disk" or "memory" if a machine's shortage of it keeps evicted pods from starting again, and
-// otherwise "". The agent may not read Nodes, so we infer this from the pods. An evicted pod is no proof, because
-// Kubernetes keeps it long after the pressure has ended; some pending pod must also be blocked by a taint.
+// evictedFor returns "disk" or "memory" if a machine's shortage of that resource keeps evicted pods from starting
+// again, and otherwise "". The agent has no permission to read Nodes, so we infer this from the pods. An evicted pod is
+// no proof, because Kubernetes keeps it long after the pressure has ended; some pending pod must also be blocked by a
+// taint.
 func (n *Namespace) evictedFor(ctx context.Context) string {
 	pending, _ := n.pageOfPods(ctx, "", "status.phase=Pending") // then none is found
 	if !slices.ContainsFunc(pending, waitsForTaint) {

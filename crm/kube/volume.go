@@ -10,10 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A change that needs a new data grid creates a new unit, even on a volume. The new unit starts its
-// functions next to the old one. Its data grid's pod then waits for the claim, and TakeVolume stops
-// the old data grid. Kubernetes does the rest, so the length of the outage does not depend on the
-// control plane.
+// A change that needs a new data grid creates a new unit, even on a volume. The new unit starts its functions next to
+// the old unit. Its data grid's pod then waits for the claim (PersistentVolumeClaim), which only one pod can mount, and
+// TakeVolume stops the old data grid. Kubernetes then starts the new pod by itself, so the length of the outage does
+// not depend on the control plane.
 
 const (
 	// volumeManager is the field manager that owns the fields which mount a data grid's volume.
@@ -91,10 +91,10 @@ func (n *Namespace) VolumeTaken(ctx context.Context, id string) (bool, error) {
 	return len(rivals) > 0, err
 }
 
-// TakeVolume is called for a unit whose data grid is not ready. It stops the data grid that holds
-// the volume, provided that this unit's data grid will find all its objects. The error describes
-// what the pod is waiting for: ErrNotYet resolves by itself, ErrInvalid does not, and ErrNoVolume
-// means that the claim was not bound in time. nil means that the volume is not the cause.
+// TakeVolume is called for a unit whose data grid is not ready. It stops another unit's data grid that holds the
+// volume, provided that this unit's data grid will open all objects on the volume. The error describes what this unit's
+// pod is waiting for: ErrNotYet resolves by itself, ErrInvalid does not, and ErrNoVolume means that the claim was not
+// bound in time. nil means that the volume is not the cause.
 func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolume) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -145,8 +145,9 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, volumeBindTimeout, n.name, name)
 }
 
-// endRivals stops the data grids of other units on a unit's claim. It returns ErrNotYet instead if one has shards that
-// the volume v would not open. For that check it reads the Note on each Deployment, not the caller's records.
+// endRivals stops the data grids of other units on a unit's claim. It returns ErrNotYet instead if one of them has
+// shards that a data grid with the volume settings v would not open. For that check it reads the annotation that
+// describes each unit (Note) from its Deployment, not the caller's records.
 func (n *Namespace) endRivals(ctx context.Context, u *unit, v *model.UnitVolume) error {
 	rivals, err := n.rivals(ctx, u)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// watchPeriod is how long one request of a watch lasts. A connection that goes silent hides a change for
-	// about that long, because the next request resumes where it stopped.
+	// watchPeriod is how long one request of a watch lasts. If a connection goes silent, a change is delayed by about
+	// that long at most, because the next request resumes where the silent one stopped.
 	watchPeriod = 5 * time.Minute
 	// watchAttempts is how often in a row a watch may fail to resume. The attempts are a second apart.
 	watchAttempts = 5

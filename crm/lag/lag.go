@@ -14,8 +14,8 @@ import (
 const (
 	// grace is how late a wake-up may be without counting. Go lets a goroutine run for 10 to 20 ms at a time.
 	grace = 25 * time.Millisecond
-	// A Meter normally wakes up at the interval rarely, which costs an idle node little. For the duration alertFor
-	// after a late wake-up, it uses the interval often.
+	// These constants set how often a Meter wakes up. Normally the pause is 250 ms (rarely), which costs an idle node
+	// little. For one second (alertFor) after a late wake-up, the pause is 10 ms (often).
 	rarely, often, alertFor = 250 * time.Millisecond, 10 * time.Millisecond, time.Second
 )
 
@@ -47,8 +47,9 @@ func (m *Meter) overdue() time.Duration {
 func (m *Meter) Run(ctx context.Context) {
 	defer m.plan(0)
 	for wait.For(ctx, m.plan(rarely)) {
-		// Yield, so that the time in the run queue is measured too. A goroutine that a timer wakes runs before all
-		// others, but one that reads a network response waits behind them.
+		// Yield, so that the time in the Go scheduler's run queue is measured too. A goroutine that a timer wakes, like
+		// this one, runs before all other runnable goroutines, but one that reads a network response must queue behind
+		// them.
 		runtime.Gosched()
 	}
 }

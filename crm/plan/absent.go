@@ -2,13 +2,13 @@ package plan
 
 import "slices"
 
-// A place (an entry of the deployment's PlacedOn) is kept even if its cluster is not registered. The other units list
-// its data grid node ids and count it, so dropping it would change all of them, and restoring it would change them
-// again. As long as the place is wanted, it stays open without a unit, until its cluster is back or another cluster
-// takes it over.
+// A place (an entry of the deployment's PlacedOn) is kept even if its cluster is not registered. The deployment's other
+// units include the place's data grid node ids in their settings, and the number of places affects them too. So
+// dropping the place would change all of those units, and restoring it would change them again. As long as the place is
+// wanted, it stays open without a unit, until its cluster is back or another cluster takes it over.
 
-// missed adds to w.clusters the unregistered clusters that places refer to: the clusters of the
-// places, and the targets that they stand in for. It returns their names.
+// missed adds to w.clusters the unregistered clusters that places refer to, and returns their names. A place refers to
+// its own cluster and, if it is a stand-in (a substitute for an entry of target_envs), to that target.
 func (w *work) missed() []string {
 	var absent []string
 	add := func(name string) {
@@ -48,7 +48,8 @@ func (w *work) isVacant(p *selection) bool { return w.states[p.cluster].absent }
 // isGone reports whether the cluster of PlacedOn[at] is no longer registered.
 func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Cluster)].absent }
 
-// lostTarget infers from PlacedOn whether an unknown target used to be a cluster or an environment.
+// lostTarget is called for an entry of target_envs that is now neither a cluster nor an environment. It infers from
+// PlacedOn which of the two it used to be.
 func (w *work) lostTarget(name string) (cluster, environment bool) {
 	criteria, standing := "", 0
 	for at := range w.d.PlacedOn {

@@ -16,8 +16,8 @@ import (
 const withoutAccess = "without access to Kubernetes, which secrets need"
 
 // lacksAccess reports whether a new unit in a cluster would need secrets that we can't set, for lack of access to
-// Kubernetes. A cluster whose access may still be detected counts as having access, so that the choice does not depend
-// on the order of the first probes.
+// Kubernetes. A cluster whose access a health probe may still detect counts as having access, so that the choice of
+// clusters does not depend on the order in which they are first probed.
 func (w *work) lacksAccess(i int) bool {
 	switch c := &w.clusters[i]; {
 	case !w.secrets || c.Capabilities.HasKubernetesAccess() || c.AccessUndetected:
@@ -52,8 +52,8 @@ func accessWay(cluster string, of Capabilities) string {
 	return "see oprc-pm clusters access " + cluster
 }
 
-// findBlocked fills in Blocked and BlockedReason. A unit that has its secrets already is not blocked. have is sorted by
-// cluster.
+// findBlocked fills in p.Blocked, the clusters whose unit needs secrets that we can't set, and p.BlockedReason. A unit
+// that has its secrets already is not blocked. have holds the deployment's unit records, sorted by cluster.
 func (p *Plan) findBlocked(have []model.UnitStatus, capabilities func(string) Capabilities) {
 	p.Blocked, p.BlockedReason = nil, ""
 	var known []string

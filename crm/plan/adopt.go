@@ -11,10 +11,11 @@ import (
 // so the unit gets updated or replaced.
 const UnknownContent = "unknown"
 
-// AdoptLegacyUnits matches each unit that the legacy package manager created with the unit that the plan wants in its
-// cluster, whether or not the cluster is registered. It returns the updated records, and does not modify the given
-// ones. The first plan after the takeover decides; from then on they are ordinary units. Legacy units that their
-// clusters have lost are left out, so that a new unit with one of our ids is created instead.
+// AdoptLegacyUnits handles units that were created by the legacy package manager, the program that this one replaces.
+// It matches each with the unit that the plan wants in its cluster, whether or not the cluster is registered. It
+// returns the updated records, and does not modify the given ones. This happens once, with the first plan after the
+// migration; from then on they are ordinary units. Legacy units that no longer exist in their clusters are left out, so
+// that a new unit with one of our ids is created instead.
 func AdoptLegacyUnits(p Plan, have []model.UnitStatus) []model.UnitStatus {
 	if !slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Adoption != "" || lost(u) }) {
 		return have
@@ -26,8 +27,8 @@ func AdoptLegacyUnits(p Plan, have []model.UnitStatus) []model.UnitStatus {
 		at := slices.IndexFunc(wanted, func(u model.DeploymentUnit) bool { return u.TargetCluster == record.Cluster })
 		if record.Adoption == model.AdoptionOpen && at >= 0 {
 			record.Adoption, record.StandsFor, record.Generation = "", wanted[at].ID, wanted[at].Generation
-			// Set these fields without checking the cluster's capabilities, which may still be unknown. Only clusters
-			// with the platform's CRM have legacy units.
+			// Set these fields without checking the cluster's capabilities, which may still be unknown. They apply only
+			// to the platform's CRM, and only clusters with that CRM have legacy units.
 			record.Grid, record.Stateful, record.Copies = GridDigestOf(wanted[at]), p.Stateful, ReplicatesObjects(&wanted[at])
 			if wanted[at].HasSecrets() {
 				record.StandsFor = UnknownContent // the legacy package manager sets no secrets

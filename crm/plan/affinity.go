@@ -14,7 +14,8 @@ type term struct {
 	// away marks an anti-affinity term.
 	away     bool
 	required bool
-	// weight is the weight of an optional term, relative to the weight of the load.
+	// weight is how much an optional term counts in a cluster's score, on the same scale as loadWeight, the weight of
+	// the cluster's load.
 	weight   float64
 	clusters []string // sorted
 }
@@ -29,7 +30,8 @@ func (t *term) holds(cluster string) bool {
 
 const (
 	usualTermWeight = 50
-	// weightPerLoad scales affinity weights so that 75 equals loadWeight.
+	// weightPerLoad is the divisor for the affinity weights that users set. With it, a user's weight of 75 counts as
+	// much as the cluster's load (loadWeight).
 	weightPerLoad = 25.0
 )
 

@@ -11,8 +11,8 @@ const (
 	maxAvailability = 0.999999999
 	// tolerance allows for rounding errors: 1-0.1*0.1 must be enough for 0.99.
 	tolerance = 1e-12
-	// floorClusters is the largest number of additional clusters for which floor computes a minimum
-	// availability. Computing a quorum's probability takes quadratic time.
+	// floorClusters is the largest number of additional clusters for which the floor method computes a minimum
+	// availability. The limit exists because computing the probability that a majority is up takes quadratic time.
 	floorClusters = 64
 )
 
@@ -72,8 +72,8 @@ func (r reliability) value() float64 {
 // reaches reports whether the set reaches the target availability.
 func (r reliability) reaches(target float64) bool { return r.value() >= target-tolerance }
 
-// reachesWith reports whether the set would reach target after adding p and the first more-1 values
-// of best.
+// reachesWith reports whether the set would reach target if it grew by the number of clusters given in more: one with
+// the availability p, and the rest with the first availabilities in best.
 func (r reliability) reachesWith(p float64, best []float64, more int, target float64) bool {
 	grown := r.clone()
 	grown.add(p)
@@ -94,8 +94,8 @@ func (r reliability) floor(candidates []float64, more int, target float64) float
 	if !r.reachesWith(candidates[0], best, more, target) {
 		return 0
 	}
-	// Search for the worst candidate that is good enough. The best candidates, up to the number to add, are known to be
-	// good enough, since they would all be selected.
+	// Search for the worst candidate that is good enough. The search can start at the last of the best candidates that
+	// would all be selected (there are as many as clusters to add), because those are known to be good enough.
 	low, high := min(more, len(candidates))-1, len(candidates)-1
 	for low < high {
 		middle := (low + high + 1) / 2

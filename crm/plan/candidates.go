@@ -12,12 +12,12 @@ type rejection uint8
 
 const (
 	fits rejection = iota
-	// The following come from the deployment's requirements.
+	// These rejections come from the deployment's requirements.
 	rejectedSelector
 	rejectedRequirement
 	rejectedAffinity
 	rejectedAntiAffinity
-	// The following come from the cluster's state.
+	// These rejections come from the cluster's state.
 	rejectedAvoided
 	rejectedAbsent
 	rejectedDraining
@@ -27,7 +27,7 @@ const (
 	rejectedUnhealthy
 	rejectedUnknown
 	rejectedNoAccess
-	// The following depend on the rest of the selection.
+	// These rejections depend on which other clusters are selected.
 	rejectedSpread
 	rejectedAvailability
 	rejections
@@ -40,14 +40,16 @@ type state struct {
 	// where other deployments run.
 	label, others rejection
 	avoided       bool
-	// absent means that the cluster is not registered. It is listed only because it had places.
+	// absent means that the cluster is not registered. It is listed only because a place (an entry of the deployment's
+	// PlacedOn) refers to it.
 	absent bool
 	// placed is the cluster's index in the deployment's PlacedOn, or -1 if the deployment is not placed there.
 	placed int
 	// taken means that the cluster is selected. reserved means that it can't be picked anew, because the deployment
 	// already has a place there that it may keep.
 	taken, reserved bool
-	// self means that the cluster is selected in its own right, not as a stand-in.
+	// self means that the cluster is selected in its own right, not as a stand-in (a substitute for one of the
+	// deployment's targets that can't be used).
 	self bool
 	// named means that the deployment names the cluster.
 	named bool
@@ -56,8 +58,8 @@ type state struct {
 	// lot is a hash of the deployment and the cluster that breaks ties between clusters of equal rank. It is 0 until it
 	// is needed.
 	lot uint64
-	// score and last are for explanations: the cluster's score in the last pick, and why it was
-	// rejected then.
+	// score and last are for explanations: the cluster's score when clusters were last compared to pick one, and why it
+	// was rejected then.
 	score float64
 	last  rejection
 	// place and successor are for explanations. place is the position of this cluster in work.places, and successor is
@@ -87,8 +89,9 @@ type work struct {
 	spread   []spread
 	named    []target
 	groups   []group
-	// standIns are the clusters that may stand in for a named target. failover and failback are the deployment's
-	// settings, and backups are those of its failover.backups that exist. The lists hold indices into clusters.
+	// standIns are the clusters that may be used in place of a cluster that the deployment names. failover and
+	// failback, below, are the deployment's settings, and backups are those of its failover.backups that exist. The
+	// lists hold indices into clusters.
 	standIns           []int
 	standInScope       scope
 	fit                []int // the eligible standIns, computed on first use
@@ -98,7 +101,7 @@ type work struct {
 
 	places   []selection
 	stranded []string
-	// dropped are named targets that cannot be used.
+	// dropped are the clusters that the deployment names but cannot use.
 	dropped []int
 	// searched means that the selection depends on clusters that the deployment neither names nor is placed in.
 	// MakeLazy must then plan again with all clusters.
@@ -114,8 +117,8 @@ func (w *work) release() {
 	w.memory.release()
 }
 
-// namedTargets takes the place of an environment's name in the digest of the named targets' selection criteria. No
-// environment can have this name.
+// namedTargets is passed to demand.digest in place of an environment's name, to hash the selection criteria of the
+// clusters that the deployment names. No environment can have this name.
 const namedTargets = "named targets"
 
 func newWork(in *Input, class model.Class, onVolume bool) *work {
@@ -237,8 +240,9 @@ func (w *work) weight(i int) uint32 {
 	return w.clusters[i].Weight
 }
 
-// rejectNew returns why the deployment can't be newly placed in a cluster, ignoring the rest of the selection. asked
-// means that the cluster was requested by name, so its weight, health and access are ignored.
+// rejectNew returns why the deployment can't be newly placed in a cluster, regardless of which other clusters are
+// selected. asked means that the cluster was requested by name, so its weight, its health and our access to its
+// Kubernetes are ignored.
 func (w *work) rejectNew(i int, asked bool) rejection {
 	c, s := &w.clusters[i], &w.states[i]
 	switch {
@@ -285,8 +289,9 @@ func rejectHealth(c *Cluster) rejection {
 }
 
 // rejectPlaced returns why the deployment should leave a cluster in which it is already placed. Health, capacity,
-// weight and cordoning are ignored. Affinity counts only if the selection criteria (the digest wish) have changed since
-// the cluster was chosen, or if the cluster never satisfied it: a deployment does not follow other deployments around.
+// weight and cordoning are ignored. wish is the digest of the current selection criteria. Affinity counts only if these
+// criteria have changed since the cluster was chosen, or if the cluster never satisfied the affinity: a deployment does
+// not follow other deployments around.
 func (w *work) rejectPlaced(i int, place *model.PlacedCluster, criteria string) rejection {
 	s := &w.states[i]
 	switch {

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Compare lists the steps from the recorded units of a deployment to the units of a plan. They are
-// sorted by cluster, with removals last. It is pure. A plan without units counts as no plan, and
-// everything stays.
+// Compare lists the changes that lead from the recorded units of a deployment (have) to the units of a plan. They are
+// sorted by cluster, with removals last. It is pure. A plan without units counts as no plan, and all recorded units
+// stay.
 func Compare(p Plan, have []model.UnitStatus) []model.PlanChange {
 	changes := make([]model.PlanChange, 0, len(p.Units)+len(have))
 	wanted := make(map[string]*model.DeploymentUnit, len(p.Units)) // by cluster

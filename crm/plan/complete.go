@@ -2,9 +2,9 @@ package plan
 
 import "github.com/oprc/oprc-pm/model"
 
-// Complete returns a revision with its class, and reports whether that class is known. Release 0.9 stored
-// none, so its revisions get the first candidate that reproduces their template. project is the
-// deployment's.
+// Complete returns a revision with its class filled in, and reports whether that class is known. Release 0.9 stored no
+// class in revisions. Such a revision gets the first of the candidate classes with which its template hash
+// (Revision.Template) comes out the same. project is the deployment's project.
 func Complete(r model.Revision, project string, candidates ...model.Class) (model.Revision, bool) {
 	if r.Class != nil {
 		return r, true

@@ -22,9 +22,9 @@ func ReplicatesObjects(unit *model.DeploymentUnit) bool {
 	return unit.ODGM != nil && unit.ODGM.ShardType != nil && *unit.ODGM.ShardType == ReplicatingShardType
 }
 
-// carries reports whether a unit that is no longer wanted in its cluster can leave without losing
-// objects. This requires that other units of the plan receive its objects, and that we can query
-// both sides. It does not work within one cluster: gateways would keep calling the deleted data
+// carries reports whether a unit that is no longer wanted in its cluster can be removed without losing objects. This
+// requires that other units of the plan receive its objects by replication, and that we can query the data grids of the
+// old unit and of a receiving unit. It does not work within one cluster: gateways would keep calling the deleted data
 // grid.
 func (p *Plan) carries(record *model.UnitStatus, capabilities func(string) Capabilities) bool {
 	if !record.Copies || !capabilities(record.Cluster).HasKubernetesAccess() {
@@ -73,13 +73,13 @@ func (p *Plan) MinObjectCopies(holds func(cluster string) bool) uint32 {
 // shardBits is the number of bits for a shard's number within its unit, see maxShards.
 const shardBits = 17
 
-// AsDeployed returns a unit of the plan in the form that is sent to its CRM. The planned form
-// cannot change, because the ids of existing units are derived from it. But the platform needs two
-// adjustments:
+// AsDeployed returns a unit of the plan in the form that is sent to its CRM. The platform needs two
+// adjustments, which can't be made in the planned unit, because the ids of existing units are derived
+// from the planned form:
 //
-//   - Data grids that copy need distinct shard ids. They skip data from a shard with their
-//     own id, so a unit that replaces another would receive nothing.
-//   - The number of replicas must match the assignments, or the assignments are dropped.
+//   - Data grids that replicate to each other need distinct shard ids. A data grid skips data from a
+//     shard that has the id of its own shard, so a unit that replaces another would receive nothing.
+//   - The number of replicas must match the shard assignments, or the platform drops the assignments.
 func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 	if unit.ODGM == nil || len(unit.ODGM.CollectionAssignments) == 0 {
 		return unit

@@ -6,14 +6,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A deployment with model.DeploymentDefaults.Safe gets defaults that protect its objects, unless its documents say
-// otherwise. Its first plan decides whether a class that does not set state_spec.persistent gets a volume. Later plans
-// follow that recorded decision.
+// A deployment with model.DeploymentDefaults.Safe gets defaults that protect its objects, unless the user's deployment
+// or class says otherwise. Its first plan decides whether a class that does not set state_spec.persistent gets a
+// volume. Later plans follow that recorded decision.
 
 // decidesVolume reports whether the next plan of a deployment decides its Defaults.Volume.
 func decidesVolume(d *model.Deployment) bool { return d.Defaults.Safe && NeverPlaced(d) }
 
-// asksForVolume reports whether the documents of a new deployment demand a volume.
+// asksForVolume reports whether the user's settings for a new deployment or its class demand a volume.
 func asksForVolume(d *model.Deployment, class model.Class) bool {
 	return class.PersistentOr(d.ODGM != nil && d.ODGM.Volume != nil)
 }
@@ -68,7 +68,8 @@ func (p *Plan) needsOneCluster(d *model.Deployment) bool {
 }
 
 // sitesGetVolumes decides Defaults.Volume for a deployment that runs everywhere. Only the platform's CRM supports
-// volumes, so sites with other CRMs get none by default. isKnown is false until the kind of CRM is known for some site.
+// volumes, so there is no volume by default unless some site runs that CRM. isKnown is false until the kind of CRM is
+// known for some site.
 func (w *work) sitesGetVolumes(sites []int, class model.Class) (gets, isKnown bool) {
 	if asks := asksForVolume(w.d, class); asks || len(sites) == 0 || !MayGetVolume(w.d, class) {
 		return asks, true
@@ -90,9 +91,9 @@ func awaitVolumeFacts(cluster string) error {
 // oneCore is the CPU limit with which a data grid uses a single thread.
 const oneCore model.Quantity = "1"
 
-// limitOverlap sets a default CPU limit of one core, so that the data grid runs one call of a module at a time.
-// Concurrent calls to one object would lose updates. Data grids that replicate get no such limit, because they can lose
-// updates anyway.
+// limitOverlap sets a default CPU limit of one core, so that the data grid runs only one call of a WebAssembly module
+// at a time. Concurrent calls to one object would lose updates. Data grids that replicate get no such limit, because
+// they can lose updates anyway.
 func (w *work) limitOverlap(grid *model.UnitODGM, class model.Class, functions []model.FunctionDeploymentSpec) {
 	if !w.d.Defaults.Safe || grid.CPULimit != nil || valueOr(grid.ShardType, "") != ownShardsOnly {
 		return

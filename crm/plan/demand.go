@@ -10,7 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// demand is what a deployment requires of the selection, regardless of the state of clusters.
+// demand is what a deployment requires of the set of clusters that is selected for it, regardless of the state of
+// clusters.
 type demand struct {
 	// availability is the target to reach. If quorum is set, a majority of the clusters must be up.
 	availability float64
@@ -67,8 +68,8 @@ func (w *demand) note(format string, args ...any) {
 	w.notes = append(w.notes, fmt.Sprintf(format, args...))
 }
 
-// limit caps a number of clusters. With a quorum the limit is odd, because an even number is no
-// better than one less.
+// limit caps a number of clusters at maxClusters. With a quorum the cap is rounded down to an odd number, because an
+// even number of clusters survives no more failures than one cluster less.
 func (w *demand) limit(clusters int) int {
 	if clusters <= w.maxClusters {
 		return clusters
@@ -103,9 +104,9 @@ func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 	return w.limit(clusters), met
 }
 
-// digest returns a hash of the criteria by which a group's clusters are selected: the environment, the settings that
-// determine the number of clusters, and the required affinity terms. It is recorded with each selected cluster, so that
-// a later plan notices a change of the criteria. It returns "" if there are none.
+// digest returns a hash of the criteria by which clusters are selected: the environment to choose from (group), the
+// settings that determine the number of clusters, and the required affinity terms. It is recorded with each selected
+// cluster, so that a later plan notices a change of the criteria. It returns "" if there are no criteria.
 func (w *demand) digest(group, terms string) string {
 	sizing := ""
 	if w.fixed == 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Everywhere reports whether the plan is for placement.everywhere. Its units are then sorted by cluster, and Placed is
-// empty.
+// Everywhere reports whether the plan is for a deployment with placement.everywhere, which runs a unit at each matching
+// site. Its units are then sorted by cluster, and Placed is empty.
 func (p *Plan) Everywhere() bool { return p.SiteSelection != "" }
 
 // UnitIn returns the planned unit of a cluster, or nil.
@@ -95,9 +95,9 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	slices.Sort(p.Requirements.Notes)
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
-		// An empty plan is valid, because the last site may stop matching. It is an error if no site has a unit yet. It
-		// is also an error if a changed selector would stop a class without objects, because nothing else protects such
-		// a class from a typo.
+		// An empty plan can be valid, because the last site may stop matching. But it is an error if no site has a unit
+		// yet. It is also an error if a changed selector would stop a class without objects: the check against losing
+		// objects does not protect such a class from a typo in the selector.
 		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.SelectionChanged && !HasObjects(d, class) {
 			return Plan{Verdicts: p.Verdicts}, Errorf(ReasonNoFit, "%s", p.Shortfall)
 		}
@@ -146,9 +146,9 @@ func selectionOf(d *model.Deployment) string {
 	}{model.Placement{Selector: d.Placement.Selector, Requirements: d.Placement.Requirements}, d.TargetEnvs, d.AvailableEnvs}, d.Key)))
 }
 
-// matchingSites returns the clusters that get a unit, and adds the verdicts to p. present holds the clusters that
-// already have a unit. They keep it despite a cordon, a lack of capacity or an affinity term, which only keep new units
-// out.
+// matchingSites returns the clusters that get a unit, and adds to p.Verdicts why each cluster does or does not. present
+// holds the clusters that already have a unit. They keep it despite a cordon, a lack of capacity or an affinity term,
+// which only keep new units out.
 func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 	w.readTargets() // a target that is unknown may join later
 	available := w.available()
@@ -185,7 +185,8 @@ func (p *Plan) sitesDigest() string {
 	return shortHash(sha256.Sum256(encode([]any{p.Template, p.SiteSelection, p.Volume()}, p.Deployment)))
 }
 
-// siteLossOptions does the work of ObjectLossOptions for a plan that runs everywhere.
+// siteLossOptions does the work of ObjectLossOptions for a plan that runs everywhere: it lists what the user can do
+// about a change that waits because it would lose objects.
 func (p *Plan) siteLossOptions(lose string) (ways []string) {
 	switch {
 	case !p.ChangeWouldLoseObjects():

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// explain fills in the verdicts, if they were requested.
+// explain fills in p.Verdicts, which say for each cluster why it was selected or not, if Input.Explain is set.
 func (w *work) explain(p *Plan) {
 	if !w.in.Explain {
 		return
@@ -42,7 +42,8 @@ func (w *work) explain(p *Plan) {
 	}
 }
 
-// whyGone explains what happens to the place of a cluster that is not registered.
+// whyGone explains, for a cluster that is not registered, what happens to the deployment's place there (its entry in
+// PlacedOn).
 func (w *work) whyGone(s *state) []string {
 	switch {
 	case s.successor > 0:
@@ -53,8 +54,9 @@ func (w *work) whyGone(s *state) []string {
 	return []string{"not registered"}
 }
 
-// settledScopes returns the spread counts of each group for the finished selection. They are needed to score clusters
-// that were never compared, because no cluster had to be picked.
+// settledScopes returns, for each group of clusters to choose from, the counts for the spread constraints once the
+// selection is finished. They are needed to score clusters that were never compared, because no cluster had to be
+// picked.
 func (w *work) settledScopes() []scope {
 	scopes := make([]scope, len(w.groups))
 	for g := range w.groups {
@@ -109,7 +111,7 @@ func (w *work) whyHere(p *selection, scopes []scope) (float64, []string) {
 	return value, reasons
 }
 
-// lossOf describes what is wrong with a target that has a stand-in.
+// lossOf describes what is wrong with a target cluster that another cluster stands in for.
 func (w *work) lossOf(target string) string {
 	i := w.find(target)
 	if i < 0 {
@@ -158,7 +160,8 @@ func (w *work) whyNot(i int, scopes []scope) (float64, []string) {
 // say returns text as a list with a single reason.
 func (w *work) say(text []byte) []string { return w.words.only(w.words.keep(text)) }
 
-// candidate reports whether the deployment's targets include a cluster, by name or as a member of a group.
+// candidate reports whether the deployment's targets include a cluster: by name, or as a member of a group to choose
+// from, such as a targeted environment.
 func (w *work) candidate(i int) bool {
 	if w.states[i].named {
 		return true
@@ -186,7 +189,7 @@ func (w *work) notAsked(i int) []string {
 	return w.words.only("not among available_envs")
 }
 
-// settledScore returns a cluster's score against the finished selection.
+// settledScore returns a cluster's score, given the clusters that were finally selected.
 func (w *work) settledScore(i int, scopes []scope) float64 {
 	for g := range w.groups {
 		if w.groups[g].has(i) {

@@ -72,8 +72,8 @@ func (w *work) appendSpread(dst []byte, i int) []byte {
 	return append(dst, "the required spread"...)
 }
 
-// comparison describes the parts of a cluster's score. s is the scope that it was compared in; nil
-// omits the spread.
+// comparison describes the parts of a cluster's score. s holds the counts for the spread constraints with which the
+// cluster was scored; if s is nil, the text omits the spread.
 func (w *work) comparison(i int, s *scope) string {
 	return string(w.appendComparison(nil, i, s))
 }

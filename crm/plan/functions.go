@@ -36,9 +36,9 @@ func resolveFunctions(d *model.Deployment, p *model.Package, class model.Class) 
 	return functions, nil
 }
 
-// refuseLostFunctions returns an error if a change leaves a method without a function, although all methods had one
-// before. It accepts a deployment that has always listed only some functions of its class, because that deployment's
-// units must keep running.
+// refuseLostFunctions returns an error if a change leaves a method of the class without a function, although all
+// methods had one in the last revision. It accepts a deployment that has always listed only some functions of its
+// class, because that deployment's units must keep running.
 func (in *Input) refuseLostFunctions(class model.Class) error {
 	d := &in.Deployment
 	if in.LastRevision == nil || len(d.Functions) == 0 {
@@ -69,8 +69,8 @@ func withoutFunctionText(class model.Class, methods []string) string {
 		"list the functions that the class binds, or list none to take them from the package", model.NameList(methods), class.Key)
 }
 
-// unitFunctions returns the functions in the form used in units: with enough replicas for the
-// requested throughput, within the owner's limit. A function's QoS is not sent to CRMs.
+// unitFunctions returns the functions in the form used in units: with enough replicas for the requested throughput, but
+// no more than each function's max_scale. A function's QoS is not sent to CRMs.
 func unitFunctions(resolved []model.FunctionDeploymentSpec, replicas *model.Replicas, least uint32) (functions []model.FunctionDeploymentSpec, notes []string) {
 	functions = slices.Clone(resolved)
 	for i := range functions {
@@ -102,9 +102,8 @@ func withReplicas(config *model.ProvisionConfig, replicas *model.Replicas) *mode
 	return &filled
 }
 
-// scaled returns a configuration with at least the given number of replicas, as far as its
-// max_scale allows. max_scale is never raised, because it is the owner's cost limit. config is not
-// modified.
+// scaled returns a configuration with at least the given number of replicas, as far as its max_scale allows. max_scale
+// is never raised, because it is the user's limit on cost. config is not modified.
 func scaled(config *model.ProvisionConfig, least uint32) (_ *model.ProvisionConfig, note string) {
 	var own, most *uint32
 	if config != nil {

@@ -9,16 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GridDigestOf returns a digest of the settings of a unit's data grid: everything that CRMs put into its
-// environment. A different environment means a new process, so a unit can be changed in place only
-// if the digest stays the same.
+// GridDigestOf returns a digest of the settings of a unit's data grid: everything that CRMs put into its environment
+// variables. Different variables mean a new process, so a unit can be changed in place only if the digest stays the
+// same.
 //
-// If data grids copy objects to each other, the information about the other data grids is left out:
-// a data grid keeps working without knowing that another one was added or removed.
+// If data grids copy objects to each other, the information about the other data grids is left out: a data grid keeps
+// working without knowing that another one was added or removed.
 //
-// Besides the grid's own settings, the digest covers the functions that it calls: the position of
-// each, and the address and fuel of its module. The URLs of their services follow from these. Their
-// images, variables and resources are not included.
+// Besides the grid's own settings, the digest covers the functions that it calls: the position of each in the list, and
+// the address and fuel (CPU budget) of its WebAssembly module. The URLs of the functions' services follow from these.
+// Their images, variables and resources are not included.
 func GridDigestOf(unit model.DeploymentUnit) string {
 	type function struct {
 		Key, Module string

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// settleGroup decides how many clusters a group needs, and which of its current clusters stay. A cluster that is
-// already selected for another target counts too.
+// settleGroup decides how many clusters a group needs, and which of its current places stay. A group is a set of
+// clusters to choose from, such as the members of a targeted environment. A place is one cluster's entry in the
+// deployment's PlacedOn. A member that is already selected for another target counts toward the number too.
 func (w *work) settleGroup(g *group) {
 	standing := w.sortPlaces(g)
 	for _, i := range g.members {
@@ -51,8 +52,9 @@ func (w *work) isStanding(g *group, at int) bool {
 	return g.environment != "" && w.d.PlacedOn[at].For == g.environment && !g.has(w.find(w.d.PlacedOn[at].Cluster))
 }
 
-// sortPlaces classifies a group's entries in PlacedOn. It returns those that may stay. It adds those that must be left
-// to g.leaving, and the stand-ins that may fail back to g.standing.
+// sortPlaces classifies a group's entries in PlacedOn. It returns the indices of those that may stay. It adds those
+// that the deployment must leave to g.leaving. It adds stand-ins to g.standing if failback may replace them with a
+// member of the group.
 func (w *work) sortPlaces(g *group) (staying []int) {
 	for at := range w.d.PlacedOn {
 		record := &w.d.PlacedOn[at]
@@ -63,8 +65,9 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 		standing := w.isStanding(g, at)
 		switch reason := w.rejectPlaced(i, record, g.criteria); {
 		case reason == rejectedAbsent:
-			// The cluster is not registered, so its environments are unknown. Use the recorded digest of the criteria
-			// to tell whether it belonged to this group.
+			// The cluster is not registered, so its environments are unknown. To tell whether it belonged to this
+			// group, compare the digest of the selection criteria that was recorded with the place (Wish) with the
+			// group's.
 			if standing || record.For == "" && (g.environment == "" || record.Wish == g.criteria) {
 				g.leaving = append(g.leaving, at)
 			}
@@ -116,8 +119,8 @@ func (w *work) number(g *group, staying []int) {
 			g.number, g.decided = w.want.limit(int(record.Needed)), true
 			return
 		}
-		// If another group's recorded digest still matches, the desired state is unchanged for this
-		// group too.
+		// If the place's recorded digest of the selection criteria still matches some other group, the deployment's
+		// requirements have not changed, so they are unchanged for this group too.
 		same = same || slices.ContainsFunc(w.groups, func(other group) bool { return other.criteria == record.Wish })
 	}
 	availabilities := w.memory.availabilities[:0]
@@ -164,7 +167,8 @@ func (w *work) count(g *group) int {
 	return count
 }
 
-// present returns how many places a group has that are not just kept open.
+// present returns how many of a group's places are in registered clusters. The others are only kept open, and have no
+// unit.
 func (w *work) present(g *group) int {
 	count := 0
 	for n := range w.places {
@@ -175,8 +179,8 @@ func (w *work) present(g *group) int {
 	return count
 }
 
-// counts reports whether a selected cluster counts toward the number that a group needs. A named target that the
-// deployment should leave does not count.
+// counts reports whether a selected cluster counts toward the number that a group needs. A cluster that the deployment
+// names but should leave does not count.
 func (w *work) counts(g *group, p selection) bool {
 	switch {
 	case p.standsFor != "":
@@ -232,8 +236,8 @@ func (w *work) predecessor(g *group) int {
 	return from
 }
 
-// standInGroup fills an environment's missing places after all its members have been tried:
-// existing stand-ins stay, and backups are added.
+// standInGroup fills an environment's missing places after all its members have been tried: existing stand-ins stay,
+// and clusters from failover.backups are added.
 func (w *work) standInGroup(g *group) {
 	for w.count(g) < g.number {
 		switch {
@@ -253,7 +257,8 @@ func (w *work) firstToLeave(g *group) int {
 	return slices.IndexFunc(g.leaving, func(at int) bool { return !w.isGone(at) })
 }
 
-// keepGroup keeps the places of a group that should be left but have no successor.
+// keepGroup keeps places that the deployment should leave, as long as the group is short of places because no cluster
+// was found to replace them.
 func (w *work) keepGroup(g *group) {
 	for w.count(g) < g.number && len(g.leaving) > 0 {
 		w.strandLast(g)

@@ -12,8 +12,8 @@ import (
 
 const (
 	maxUnitID = 63 // a DNS label
-	// maxGridUnitID leaves room for what the platform appends: the service of a data grid
-	// is named ID-odgm-svc.
+	// maxGridUnitID is the longest unit id that leaves room in a DNS label for what the platform appends: the service
+	// of a data grid is named ID-odgm-svc.
 	maxGridUnitID = 54
 	// maxHoldingUnitID is the longest id with which a unit can have a data grid at all: its pods
 	// are labeled ID-odgm. Earlier releases created longer ids, and for those the platform runs
@@ -23,14 +23,12 @@ const (
 	idHashLength = 16
 )
 
-// hashCommon returns a digest of what the units of a plan share. It excludes the generation and the
-// id, so an update does not touch a unit that it does not change. It includes the sorted ids of all
-// data grid nodes but not the names of their clusters, so when one place moves, the other units
-// stay.
+// hashCommon returns a digest of what the units of a plan share. It excludes the deployment's generation and the unit's
+// id, so a unit keeps its id if an update does not change its content. It includes the sorted ids of all data grid
+// nodes but not the names of their clusters, so when one unit moves to another cluster, the other units keep their ids.
 //
-// The digest is computed over JSON. If a change to model.DeploymentUnit changes this JSON, every
-// unit gets a new id, and the release replaces all existing units. A golden test guards against
-// doing this by accident.
+// The digest is computed over JSON. If a change to model.DeploymentUnit changes this JSON, every unit gets a new id,
+// and the release with that change replaces all existing units. A golden test guards against doing this by accident.
 func hashCommon(unit model.DeploymentUnit, grid model.UnitODGM, nodes []uint64) [sha256.Size]byte {
 	unit.ID, unit.Generation = "", 0
 	grid.EnvNodeIDs, grid.NodeID = nil, 0
@@ -69,8 +67,8 @@ func hashTemplate(d *model.Deployment, class model.Class, functions []model.Func
 func encode(v any, deployment string) []byte {
 	content, err := json.Marshal(v)
 	if err != nil {
-		// Only NaN and infinite numbers fail to encode, and the document that the plan is based on
-		// cannot contain them.
+		// Only NaN and infinite numbers fail to encode, and the stored deployment that the plan is based on cannot
+		// contain them.
 		panic(fmt.Sprintf("plan: encode units of deployment %s: %v", deployment, err))
 	}
 	return content

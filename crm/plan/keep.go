@@ -12,8 +12,8 @@ import (
 
 // Capabilities describes how the CRM of a cluster handles its units.
 type Capabilities struct {
-	// Platform means that the CRM is the OaaS platform's own. Its units have data grids that hold objects, and
-	// deploying an existing unit again never changes the unit.
+	// Platform means that the CRM is the stock one of the Object-as-a-Service platform. Its units have data grids that
+	// hold objects, and deploying an existing unit again never changes the unit.
 	Platform bool
 	// InPlace means that what a unit runs can be changed without replacing the unit, so that it keeps its id.
 	InPlace bool
@@ -37,7 +37,8 @@ type UnitAtStake struct {
 // MatchRecorded returns a copy of a plan that is matched with the recorded units in have. A planned unit takes the id
 // of a recorded unit that has the same content, or that can be changed in place because its data grid stays the same.
 // Units whose deletion would lose objects are listed in UnitsAtStake, or in AwaitingHandover if other units receive the
-// objects first. A unit whose replacement is Blocked is in neither list, because it stays anyway.
+// objects first. A unit whose replacement waits for access to Kubernetes (Plan.Blocked) is in neither list, because it
+// stays anyway.
 func MatchRecorded(p Plan, have []model.UnitStatus, capabilities func(cluster string) Capabilities) Plan {
 	long := func(u model.DeploymentUnit) bool { return len(u.ID) > maxGridUnitID }
 	byCluster := func(a, b model.UnitStatus) int { return strings.Compare(a.Cluster, b.Cluster) }
@@ -89,9 +90,10 @@ func MatchRecorded(p Plan, have []model.UnitStatus, capabilities func(cluster st
 	return p
 }
 
-// freeID returns the id for a new unit. This is normally the id that is derived from its content. Another id is used if
-// that one is too long for the platform's names. Another is also used if the id belongs to a recorded unit that has
-// since been changed in place, and can't be changed back to this content.
+// freeID returns the id for a new unit. This is normally the id that is derived from the unit's content. A shortened id
+// is used if that one is too long for the platform's names. A different id is used if a recorded unit in the cluster
+// still has the derived one. That happens if the recorded unit was created with this content, has since been changed in
+// place, and can't be changed back.
 func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Capabilities) string {
 	id := unit.ID
 	if of.Platform && len(id) > maxGridUnitID {
@@ -105,9 +107,9 @@ func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Capabilitie
 	return id
 }
 
-// predecessor finds the recorded unit that a planned unit continues: one with the same content, or
-// else one that can be changed to it. It prefers a running unit. there holds the units of the
-// cluster.
+// predecessor finds the recorded unit whose id a planned unit can take over: one with the same content, or else one
+// that can be changed in place to that content. It prefers a running unit. The parameter there holds the recorded units
+// of the cluster.
 func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, capabilities func(string) Capabilities) *model.UnitStatus {
 	var same, found *model.UnitStatus
 	grid := ""
@@ -145,9 +147,9 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, capabilit
 	return found
 }
 
-// HoldsObjects reports whether a recorded unit may hold objects of a plan's deployment: it exists
-// in its cluster with a data grid, and is not already being deleted. A unit that is wanted again
-// during its deletion is Pending.
+// HoldsObjects reports whether a recorded unit may hold objects of a plan's deployment: it exists in its cluster with a
+// data grid, and is not already being deleted. A Pending unit does not count either, because a unit that is wanted
+// again during its deletion goes back to Pending.
 func HoldsObjects(p Plan, record model.UnitStatus, of Capabilities) bool {
 	if record.Volume != nil {
 		return record.Served && record.Phase != model.UnitDeleting // even if its cluster has lost the unit
@@ -184,9 +186,9 @@ func (p Plan) HasRenamedUnits() bool {
 	return slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return u.StandsFor != "" })
 }
 
-// LossPermission returns the value to store in a deployment of this generation when a user allows the plan to lose
-// objects. The permission applies only to this exact plan and to existing units. It does not cover objects that are
-// stored in other units during or after the rollout.
+// LossPermission returns the value to store in a deployment when a user allows the plan to lose objects. generation is
+// the deployment's current generation. The permission applies only to this exact plan and to existing units. It does
+// not cover objects that are stored in other units during or after the rollout.
 func (p Plan) LossPermission(generation uint64) string {
 	if p.Everywhere() && slices.ContainsFunc(p.UnitsAtStake, func(s UnitAtStake) bool { return p.UnitIn(s.Cluster) != nil }) {
 		return fmt.Sprintf("%s.%s@%d", p.digest(), p.sitesDigest(), generation)
@@ -255,9 +257,9 @@ func (p Plan) VolumeAtStake() (UnitAtStake, bool) {
 }
 
 // ObjectLossOptions lists the user's options for a change that waits because it would lose objects. In an option with
-// numbered steps, each step has its own line. If the change is not stored yet, lose says how to allow the loss;
-// otherwise it is empty. old is a claim that the deployment left behind earlier in the cluster to which it now moves,
-// if there is one.
+// numbered steps, each step has its own line. If the change is not stored yet, the parameter lose tells the user how to
+// allow the loss; otherwise it is empty. If the deployment moves to a cluster in which it left a PersistentVolumeClaim
+// behind earlier, old is that claim.
 func (p Plan) ObjectLossOptions(lose string, old model.BoundClaim) []string {
 	if len(p.UnitsAtStake) == 0 {
 		return nil
@@ -293,8 +295,8 @@ func (p Plan) ObjectLossOptions(lose string, old model.BoundClaim) []string {
 	return ways
 }
 
-// drop tells the user how to withdraw a stored, waiting change without losing objects. It returns "" if applying a file
-// can't do that.
+// drop returns advice on how to withdraw a stored change that waits because it would lose objects. It returns "" if
+// applying a deployment file can't withdraw the change.
 func (p Plan) drop() string {
 	var left []string
 	for _, s := range p.UnitsAtStake {

@@ -9,10 +9,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Make computes where a deployment belongs and which units should exist. It is pure: the same input
-// gives the same plan, ids included. Any error is an *Error; the plan then has no units, but still
-// lists the unknown targets, requirements and verdicts. The plan shares memory with the input,
-// though not with the slice in.Clusters; treat it as read-only. Safe for concurrent use.
+// Make computes where a deployment belongs and which units should exist. It is pure: the same input gives the same
+// plan, ids included. Any error is an *Error; the plan then has no units, but still has its UnknownEnvs, Requirements
+// and Verdicts. The plan shares memory with the input, though not with the slice in.Clusters; treat it as read-only.
+// Safe for concurrent use.
 func Make(in Input) (Plan, error) {
 	d := &in.Deployment
 	d.NFRRequirements = d.NFRRequirements.Fractions()
@@ -44,7 +44,7 @@ func Make(in Input) (Plan, error) {
 	return makeInMemory(in, class)
 }
 
-// makeInMemory plans a class that is not meant for a volume.
+// makeInMemory plans a class that keeps its objects in memory, not on a volume.
 func makeInMemory(in Input, class model.Class) (Plan, error) {
 	plan, err := makePlan(in, class, false)
 	if d := &in.Deployment; d.ODGM != nil && d.ODGM.Volume != nil {
@@ -61,7 +61,7 @@ const (
 	onlyNew       = "only a new deployment gets a volume"
 )
 
-// makePlan plans a class on a volume, or in memory.
+// makePlan plans a class that keeps its objects on a volume if onVolume is true, and otherwise in memory.
 func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	d := &in.Deployment
 	w := newWork(&in, class, onVolume)
@@ -177,7 +177,8 @@ func (w *work) presentPlaces() int {
 	return count
 }
 
-// stoodIn returns the unknown targets that have stand-ins for all their places.
+// stoodIn is given the targets that are no longer a cluster or an environment. It returns those for which other
+// clusters (stand-ins) provide all the units that the target needs.
 func (w *work) stoodIn(unknown []string) []string {
 	var names []string
 	for _, name := range unknown {
@@ -199,7 +200,7 @@ func (w *work) stoodIn(unknown []string) []string {
 	return names
 }
 
-// requirements summarizes what was requested and what the selection provides.
+// requirements summarizes the requested number of clusters and availability, and what the selected clusters provide.
 func (w *work) requirements() model.PlanRequirements {
 	up := newReliability(w.want.quorum)
 	for _, p := range w.places {

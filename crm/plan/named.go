@@ -2,21 +2,22 @@ package plan
 
 import "github.com/oprc/oprc-pm/model"
 
-// unsettled is a named target that needs a stand-in.
+// unsettled is a named target (a cluster that the deployment names in target_envs) that needs a stand-in: another
+// cluster to use in its place.
 type unsettled struct {
 	target target
-	// holder is the index into PlacedOn of the place that is being left or whose cluster is gone,
-	// or -1 if the target has no place yet.
+	// holder is the index of the target's current place, which is an entry in the deployment's PlacedOn. The deployment
+	// must leave that place, or its cluster is no longer registered. holder is -1 if the target has no place yet.
 	holder int
 	// left is why the deployment should leave the cluster of holder, or why the target is not selected.
 	left rejection
 }
 
-// settleNamed makes the decisions about named targets that do not depend on the rest of the
-// selection. It returns the targets that need a stand-in.
+// settleNamed makes the decisions about named targets that do not depend on which other clusters are selected. It
+// returns the targets that need a stand-in.
 //
-// A named target is selected regardless of its health. It must still meet the deployment's
-// requirements; otherwise it is dropped.
+// A named target is selected regardless of its health. It must still meet the deployment's requirements; otherwise it
+// is dropped.
 func (w *work) settleNamed() []unsettled {
 	var pending []unsettled
 	for _, t := range w.named {
@@ -49,7 +50,8 @@ func (w *work) settle(t target) (unsettled, bool) {
 	return unsettled{target: t, holder: at, left: reason}, false
 }
 
-// settlePlaced decides about a target in which the deployment is placed.
+// settlePlaced decides whether the deployment stays in a named target in which it is already placed, leaves it for a
+// stand-in, or drops it.
 func (w *work) settlePlaced(t target, at int) (unsettled, bool) {
 	switch reason := w.rejectPlaced(t.cluster, &w.d.PlacedOn[at], w.namedCriteria); {
 	case reason == fits:
@@ -63,7 +65,8 @@ func (w *work) settlePlaced(t target, at int) (unsettled, bool) {
 	}
 }
 
-// settleStandIn decides about a target that has a stand-in.
+// settleStandIn decides, for a target that has a stand-in, whether the deployment stays in the stand-in, moves back to
+// the target, or needs another stand-in.
 func (w *work) settleStandIn(t target, at int) (unsettled, bool) {
 	if w.states[t.cluster].label != fits {
 		w.dropped = append(w.dropped, t.cluster)
@@ -114,9 +117,9 @@ func (w *work) namedPlace(t target, because why, was, from int) selection {
 	return selection{cluster: t.cluster, why: because, was: was, from: from, criteria: w.namedCriteria}
 }
 
-// standIn finds a cluster for an unsettled target, and reports whether it succeeded. If a target
-// has no place to leave and cannot be selected right now (but is neither avoided nor drained), it
-// is replaced only if the deployment enables failover.
+// standIn finds a stand-in for an unsettled target, and reports whether it succeeded. It always tries if the deployment
+// has a place to leave, or if the target is draining or in AvoidedClusters. For a target that merely can't be selected
+// right now, it tries only if the deployment enables failover.
 func (w *work) standIn(u unsettled) bool {
 	leaves := u.holder >= 0 && !w.isGone(u.holder) || u.left == rejectedAvoided || u.left == rejectedDraining
 	if !leaves && !w.failover {
@@ -135,8 +138,7 @@ func (w *work) standIn(u unsettled) bool {
 	return true
 }
 
-// fitStandIns returns the clusters that may stand in for a target when no backups
-// are named.
+// fitStandIns returns the clusters that may stand in for a target if the deployment has no failover.backups.
 func (w *work) fitStandIns() []int {
 	if w.fit == nil {
 		w.fit = w.memory.newInts(len(w.standIns))
@@ -149,8 +151,8 @@ func (w *work) fitStandIns() []int {
 	return w.fit
 }
 
-// pickBackup returns the first usable backup, preferring healthy over degraded clusters, or -1.
-// Backups are requested by name, so their weight is ignored.
+// pickBackup returns the first usable cluster of failover.backups, preferring healthy over degraded clusters, or -1.
+// These clusters are requested by name, so their weight is ignored.
 func (w *work) pickBackup() int {
 	w.searched = true
 	best, bestHealth := -1, 0

@@ -21,7 +21,8 @@ func (w *work) assignNodeIDs() {
 			}
 		}
 	}
-	// Sort by name, so that collisions are resolved the same way for any order of places.
+	// Sort the selected clusters by name, so that collisions of ids are resolved the same way for any order of
+	// selection.
 	byName := make([]*selection, len(w.places))
 	for n := range w.places {
 		byName[n] = &w.places[n]
@@ -49,9 +50,9 @@ func (w *work) assignNodeIDs() {
 	}
 }
 
-// givenNodeIDs returns the ids that the user set, by cluster. It looks under the cluster's name,
-// then under the target that it stands in for, then under a targeted environment. An environment's
-// ids go to its first place.
+// givenNodeIDs returns the node ids that the user set in odgm.env_node_ids, by cluster. It looks under the cluster's
+// name, then under the target that the cluster stands in for, then under a targeted environment. An environment's ids
+// go to its first selected cluster that has none yet.
 func (w *work) givenNodeIDs() map[int][]uint64 {
 	if w.d.ODGM == nil || len(w.d.ODGM.EnvNodeIDs) == 0 {
 		return nil
@@ -79,7 +80,8 @@ func (w *work) givenNodeIDs() map[int][]uint64 {
 	return given
 }
 
-// of reports whether a place belongs to a group, as a member or as a stand-in.
+// of reports whether a selected cluster belongs to a group (a set of clusters to choose from, such as an environment),
+// as a member or as a substitute for one.
 func (w *work) of(g *group, p *selection) bool {
 	if p.standsFor == "" && w.isVacant(p) {
 		return p.criteria == g.criteria

@@ -29,8 +29,8 @@ func settingFor[T any](w *work, p selection, said map[string]T) (found T, given 
 	return found, false
 }
 
-// override applies the deployment's env_overrides for a selected cluster to the functions of its unit. It returns their
-// digest for the unit's id, or "" if the functions are the same as in the other units.
+// override applies the deployment's env_overrides for a selected cluster to the functions of its unit. It returns a
+// digest of the resulting functions, which becomes part of the unit's id, or "" if the overrides change nothing.
 func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []model.FunctionDeploymentSpec, least uint32) (digest string, notes []string) {
 	own, given := settingFor(w, p, w.d.EnvOverrides)
 	if !given {
@@ -47,8 +47,8 @@ func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []mode
 	return shortHash(sha256.Sum256(encode(functions, w.d.Key))), notes
 }
 
-// rewordOverrides returns overrides in the spelling of before, wherever both mean the same, so that unit ids don't
-// change. See reword.
+// rewordOverrides returns overrides, but writes each value as in before (the last revision's overrides) if both mean
+// the same, such as 1 CPU and 1000m. This keeps unit ids from changing. See reword.
 func rewordOverrides(overrides, before map[string]model.EnvOverride) map[string]model.EnvOverride {
 	if len(overrides) == 0 || len(before) == 0 {
 		return overrides

@@ -15,7 +15,8 @@ func (p Plan) SelectedClusters() []string {
 	return clusters
 }
 
-// MissingTargets returns the targets that are neither a cluster nor an environment, and that have no stand-in.
+// MissingTargets returns the entries of target_envs that are neither a cluster nor an environment, and that no other
+// cluster stands in for.
 func (p Plan) MissingTargets() []string {
 	return slices.DeleteFunc(slices.Clone(p.UnknownEnvs), func(name string) bool { return slices.Contains(p.UnknownWithStandIn, name) })
 }
@@ -44,7 +45,7 @@ func (p Plan) replaces(cluster string) string {
 	return ""
 }
 
-// SamePlaces reports whether two lists of places are identical, so that there is nothing to record.
+// SamePlaces reports whether two values of a deployment's PlacedOn are identical, so that there is nothing to record.
 func SamePlaces(a, b []model.PlacedCluster) bool {
 	return slices.EqualFunc(a, b, func(a, b model.PlacedCluster) bool {
 		return a.Cluster == b.Cluster && a.For == b.For && a.Replaces == b.Replaces && a.Unfit == b.Unfit &&

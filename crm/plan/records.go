@@ -19,7 +19,7 @@ func UnitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
 	return have[start:end]
 }
 
-// CouldServe reports whether a unit was accepted and is not being deleted.
+// CouldServe reports whether the CRM has accepted a unit, and the unit is not being deleted.
 func CouldServe(unit model.UnitStatus) bool {
 	return unit.CRMID != "" && unit.Phase != model.UnitPending && unit.Phase != model.UnitDeleting
 }
@@ -38,8 +38,8 @@ func NeverRanIn(have []model.UnitStatus, cluster string) bool {
 }
 
 // OldVersionMayAnswer reports whether old pods or an old unit may still answer calls beside a running unit, as far as
-// the records show. there holds all units of the same cluster. An old unit that is kept on purpose, for example for its
-// objects, does not count.
+// the records show. The parameter there holds the deployment's units in the same cluster. An old unit that is kept on
+// purpose, for example for its objects, does not count.
 func (p Plan) OldVersionMayAnswer(unit model.UnitStatus, there []model.UnitStatus) bool {
 	return unit.OldPods || slices.ContainsFunc(there, func(old model.UnitStatus) bool {
 		is := func(s UnitAtStake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
@@ -69,8 +69,8 @@ func ClustersOf(units []model.UnitStatus) []string {
 	return slices.Compact(clusters)
 }
 
-// NewestWanted returns the unit record with the highest revision that is not being deleted, or nil. there holds the
-// records of one site.
+// NewestWanted is given a deployment's unit records at one site. Of those that are not being deleted, it returns the
+// one with the highest revision, or nil.
 func NewestWanted(there []model.UnitStatus) (newest *model.UnitStatus) {
 	for i := range there {
 		if u := &there[i]; u.Phase != model.UnitDeleting && (newest == nil || u.Revision > newest.Revision) {

@@ -6,10 +6,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// MakeForRevision builds the units of the stored revision r for clusters that are already selected: those of the plan
-// update, or the recorded ones if update is nil. It selects no clusters itself, so each cluster can run the unit of
-// either plan. r.Class must be set. Of in.Deployment, only the project, the generation and the recorded state are used.
-// some returns those of the named clusters that exist, sorted by name.
+// MakeForRevision builds the units of the stored revision r for clusters that are already selected. update is the plan
+// for the deployment's newest settings, and supplies those clusters; if it is nil, the recorded clusters are used.
+// MakeForRevision selects no clusters itself, so during a rollout each cluster can run the unit of either plan. r.Class
+// must be set. Of in.Deployment, only the project, the generation and the recorded state are used. The function some
+// returns those of the named clusters that exist, sorted by name.
 func MakeForRevision(in Input, r model.Revision, update *Plan, some func(names []string) []Cluster) (Plan, error) {
 	p, names := placesOf(&in, update)
 	if r.Deployment.Everywhere() != p.Everywhere() {
@@ -69,7 +70,7 @@ func placesOf(in *Input, update *Plan) (p Plan, names []string) {
 	return p, slices.Compact(names)
 }
 
-// buildRecorded gives p the units of the deployment's recorded places.
+// buildRecorded gives p a unit for each cluster in the deployment's PlacedOn.
 func (w *work) buildRecorded(class model.Class, p *Plan) {
 	if len(w.d.PlacedOn) == 0 {
 		return

@@ -13,15 +13,16 @@ const (
 	useWeight  = 1.0
 	// unknownUse is the usage in percent that is assumed if a CRM does not report its resource usage.
 	unknownUse = 50
-	// unitsPerNode is the number of units per node at which freeness is 0.5, for a cluster that has no capacity set.
-	// usualNodes is assumed if a CRM does not report its nodes.
+	// unitsPerNode is the number of units per node at which the function freeness returns 0.5, for a cluster that has
+	// no capacity set. usualNodes is assumed if a CRM does not report its nodes.
 	unitsPerNode = 10.0
 	usualNodes   = 3
 	usualWeight  = 100.0
 )
 
-// suitability rates a cluster for one more unit from 0 to 1, ignoring the rest of the selection. It
-// is the weighted mean of its parts.
+// suitability rates a cluster for one more unit from 0 to 1, regardless of which other clusters are selected. It is the
+// weighted mean of the cluster's freeness, its unused share of CPU and memory, and the optional affinity terms that it
+// satisfies.
 func (w *work) suitability(i int) float64 {
 	sum := loadWeight*freeness(&w.clusters[i], w.weight(i)) + useWeight*(1-use(&w.clusters[i]))
 	total := loadWeight + useWeight
@@ -95,8 +96,8 @@ func score(rank float64, status string) float64 {
 	return 0.2 + 0.8*value
 }
 
-// before reports whether cluster i is picked before cluster j if their ranks are equal. The order
-// differs between deployments, or they would all go to the same cluster.
+// before reports whether cluster i is picked before cluster j if their ranks are equal. The order differs between
+// deployments, or all deployments would go to the same cluster.
 func (w *work) before(i, j int) bool {
 	a, b := w.lot(i), w.lot(j)
 	if a != b {

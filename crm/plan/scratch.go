@@ -15,7 +15,7 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// newStates returns n zeroed states.
+// newStates returns n zeroed per-cluster states, reusing the buffer if it is large enough.
 func (s *scratch) newStates(n int) []state {
 	if cap(s.states) < n {
 		s.states = make([]state, n)
@@ -25,8 +25,8 @@ func (s *scratch) newStates(n int) []state {
 	return s.states
 }
 
-// newInts returns an empty slice with capacity n, cut from a block. A block that is too small is
-// replaced; slices that were cut from it stay valid.
+// newInts returns an empty slice with capacity n, cut from the shared array s.ints. If that array has too little room
+// left, a new one replaces it; slices that were cut from the old one stay valid.
 func (s *scratch) newInts(n int) []int {
 	start := len(s.ints)
 	if cap(s.ints)-start < n {

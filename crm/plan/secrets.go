@@ -8,7 +8,8 @@ import (
 )
 
 // withFullNames replaces the short names of Secrets with their full names in Kubernetes, which include the project. It
-// modifies the elements of functions, but allocates new lists of names, because the old lists belong to the documents.
+// modifies the elements of functions, but allocates new lists of names, because the old lists are shared with the input
+// deployment or package.
 func withFullNames(functions []model.FunctionDeploymentSpec, project string) []model.FunctionDeploymentSpec {
 	full := func(names []string) (list []string) {
 		for _, name := range names {
@@ -56,8 +57,9 @@ func projectOfSecrets(d *model.Deployment, functions []model.FunctionDeploymentS
 	return cmp.Or(d.Project, model.DefaultProject)
 }
 
-// checkSecrets returns an error if a unit names a Secret that its function can't get in any
-// cluster. It checks the names again, because a stored document may not have been validated.
+// checkSecrets returns an error if a unit's function can never get its Secrets: a name is invalid, or the function is a
+// WebAssembly module. It checks the names although the API does too, because a stored deployment or package may not
+// have been validated.
 func checkSecrets(units []model.DeploymentUnit, project string) error {
 	prefix := len(model.SecretName(project, ""))
 	for i := range units {

@@ -18,18 +18,19 @@ const (
 	whyFailback
 	whyStranded
 	whyLastResort
-	// whyOpen: the cluster is not registered, and the place is kept for it.
+	// whyOpen: the cluster is not registered, but its entry in the deployment's PlacedOn is kept, without a unit.
 	whyOpen
 )
 
-// selection is a selected cluster.
+// selection is a cluster that is selected for the deployment, also called a place. It is stored as an entry of the
+// deployment's PlacedOn.
 type selection struct {
 	cluster int
 	why     why
 	// was is the index into PlacedOn of this cluster's existing entry. from is the index of the entry that this cluster
 	// replaces. For both, -1 means none.
 	was, from int
-	// standsFor is the target that this cluster stands in for, or "".
+	// standsFor is the entry of target_envs that this cluster is a substitute (a stand-in) for, or "".
 	standsFor string
 	criteria  string
 	needed    int
@@ -50,8 +51,8 @@ func (w *work) take(p selection) {
 	w.places = append(w.places, p)
 }
 
-// strand selects a cluster that the deployment should leave for the reason left, because no other cluster can replace
-// it.
+// strand keeps the deployment in a cluster that it should leave, because no other cluster can replace that one. left is
+// the reason why it should leave.
 func (w *work) strand(p selection, left rejection) {
 	p.why, p.left = whyStranded, left
 	p.unfit = left < rejectedAvoided
@@ -59,10 +60,10 @@ func (w *work) strand(p selection, left rejection) {
 	w.stranded = append(w.stranded, w.clusters[p.cluster].Name)
 }
 
-// choose makes the selection. Named targets come first, because they count toward groups. Groups
-// are then settled in this order: places that may stay, new places, stand-ins, and places that
-// should be left but have no successor. Picking new places is repeated until none is added, because
-// one place may let the spread allow another.
+// choose selects the clusters. The clusters that the deployment names come first, because they count toward groups
+// (sets of clusters to choose from, such as a targeted environment). Each group then gets its places in this order:
+// places that may stay, new places, stand-ins, and places that should be left but have no successor. Picking new places
+// is repeated until none is added, because after one is added, a spread constraint may allow another.
 func (w *work) choose() {
 	pending := w.settleNamed()
 	if len(pending) > 0 {
@@ -95,9 +96,8 @@ func (w *work) choose() {
 	}
 }
 
-// reserveGroups, with count 1, reserves the clusters in which groups have places, so that they are
-// not picked as stand-ins for named targets. It also counts them for the spread. A count of -1
-// undoes this.
+// reserveGroups, with count 1, reserves the clusters in which groups already have places, so that they are not picked
+// as stand-ins for named targets. It also adds them to the counts of the spread constraints. A count of -1 undoes this.
 func (w *work) reserveGroups(count int) {
 	for at := range w.d.PlacedOn {
 		i := w.find(w.d.PlacedOn[at].Cluster)
@@ -112,7 +112,7 @@ func (w *work) reserveGroups(count int) {
 }
 
 // remember stores the number of clusters that a group needs in the group's places, so that later plans keep that
-// number. It does so only once the number reaches the requested availability.
+// number. It does so only once that many clusters are known to reach the requested availability.
 func (w *work) remember(g *group) {
 	if w.want.fixed > 0 {
 		return
@@ -150,7 +150,8 @@ func (w *work) order() {
 }
 
 // succeed pairs each new place with a recorded place that is being dropped and has no successor yet. The new place then
-// inherits its node ids, so the other units don't change, whatever causes a move.
+// inherits the dropped place's data grid node ids. So the deployment's other units, which list those ids, don't change,
+// whatever causes a move.
 func (w *work) succeed() {
 	gone := make([]bool, len(w.d.PlacedOn))
 	for i := range gone {
@@ -184,8 +185,8 @@ func (w *work) succeed() {
 	}
 }
 
-// pick returns the best of the given clusters for a new place, or -1. floor is the minimum
-// availability; healthy excludes degraded clusters.
+// pick returns the best of the given clusters for a new place, or -1. floor is the minimum availability that the
+// cluster must have. If healthy is true, degraded clusters are excluded.
 func (w *work) pick(fit []int, s scope, floor float64, healthy bool) int {
 	w.searched = true
 	w.measure(s)
@@ -217,7 +218,7 @@ func (w *work) pick(fit []int, s scope, floor float64, healthy bool) int {
 	return best
 }
 
-// compared describes how a cluster was picked, if an explanation was requested.
+// compared describes the parts of the score with which a cluster was picked. It returns "" unless Input.Explain is set.
 func (w *work) compared(i int, s scope) string {
 	if !w.in.Explain {
 		return ""

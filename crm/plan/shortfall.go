@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// missing returns how many required places could not be filled. Unknown targets are not counted,
-// because they are reported separately.
+// missing returns how many more clusters the deployment needs than could be selected. Targets that are neither a
+// cluster nor an environment are not counted, because they are reported separately.
 func (w *work) missing() int {
 	missing := len(w.dropped)
 	for n := range w.groups {
@@ -58,7 +58,8 @@ func (w *work) shortfall() string {
 	return strings.Join(parts, "; ")
 }
 
-// whyStays explains why no other cluster replaces the clusters that should be left.
+// whyStays explains why the deployment stays in clusters that it should leave (w.stranded): no other cluster can
+// replace them. It returns "" if there are none.
 func (w *work) whyStays() string {
 	if len(w.stranded) == 0 {
 		return ""

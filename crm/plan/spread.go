@@ -1,6 +1,7 @@
 package plan
 
-// spread is a spread constraint with its current counts.
+// spread is a constraint to spread a deployment's clusters over the values of a label, together with the current number
+// of selected clusters for each value.
 type spread struct {
 	label    string
 	required bool
@@ -81,7 +82,7 @@ func (w *work) newScope(members []int) scope {
 	return s
 }
 
-// measure brings a scope up to date with the selection, and returns it.
+// measure updates the lowest and highest counts in a scope from the clusters selected so far, and returns the scope.
 func (w *work) measure(s scope) scope {
 	for k := range w.spread {
 		for n, domain := range s.domains[k] {
@@ -97,8 +98,8 @@ func (w *work) measure(s scope) scope {
 	return s
 }
 
-// excess returns how many more places a cluster's domain has than the emptiest domain of constraint
-// k. A cluster without the label gets the worst value.
+// excess returns how many more selected clusters the domain of cluster i has than the emptiest domain of constraint k.
+// A cluster without the label gets the worst value.
 func (w *work) excess(k, i int, s scope) int {
 	domain := w.spread[k].domain[i]
 	if domain < 0 {
@@ -107,7 +108,7 @@ func (w *work) excess(k, i int, s scope) int {
 	return w.spread[k].counts[domain] - s.lowest[k]
 }
 
-// spreads reports whether the required constraints allow one more place in a cluster.
+// spreads reports whether the required spread constraints allow cluster i to be selected too.
 func (w *work) spreads(i int, s scope) bool {
 	for k := range w.spread {
 		c := &w.spread[k]
@@ -118,7 +119,7 @@ func (w *work) spreads(i int, s scope) bool {
 	return true
 }
 
-// countSpread adds the given number of places to the counts of a cluster's domains.
+// countSpread adds more to the number of selected clusters in each domain that cluster i belongs to.
 func (w *work) countSpread(i, more int) {
 	for k := range w.spread {
 		if domain := w.spread[k].domain[i]; domain >= 0 {

@@ -13,12 +13,13 @@ type target struct {
 type group struct {
 	// environment is empty when nothing is targeted.
 	environment string
-	// members are the indices of the group's registered clusters. There are none if no cluster has the environment any
-	// more, so that it is known only from PlacedOn.
+	// members are the indices of the group's registered clusters. The list is empty if no cluster belongs to the
+	// environment any more; the environment is then known only from the deployment's PlacedOn.
 	members  []int // sorted
 	criteria string
 	scope    scope
-	// number is how many clusters the group needs. decided means that the number is final, and should be recorded.
+	// number is how many clusters the group needs. decided means that the number is final, and should be recorded in
+	// the deployment's PlacedOn for later plans.
 	number  int
 	decided bool
 	// up is the combined availability of the selected members.
@@ -26,8 +27,9 @@ type group struct {
 	// fit lists the members in which the deployment could be newly placed, ignoring the rest of the selection. The most
 	// available come first.
 	fit []int
-	// leaving lists the clusters that the deployment should leave, and standing lists the stand-ins that members may
-	// replace. Both hold indices into PlacedOn, the most urgent first.
+	// leaving lists the clusters that the deployment should leave. standing lists the stand-ins, clusters outside the
+	// environment that are used in place of members, which a member may now replace. Both hold indices into the
+	// deployment's PlacedOn, the most urgent first.
 	leaving, standing []int
 }
 
@@ -68,7 +70,7 @@ func (w *work) readTargets() (unknown []string) {
 }
 
 // addLost handles a target that is no longer a cluster or an environment. It infers from PlacedOn which of the two the
-// target was, and treats it as such, so that its places are kept.
+// target was, and treats it as such, so that the target's entries in PlacedOn are kept.
 func (w *work) addLost(name string) {
 	if cluster, environment := w.lostTarget(name); cluster {
 		w.addNamed(name, w.find(name))

@@ -2,8 +2,8 @@ package plan
 
 import "strings"
 
-// textArena stores the texts of a plan's verdicts in shared blocks of memory. A thousand clusters mean a thousand
-// texts, and each would otherwise cost two allocations.
+// textArena stores the texts that explain why each cluster was selected or not (Plan.Verdicts) in shared blocks of
+// memory. A thousand clusters mean a thousand texts, and each would otherwise cost two allocations.
 type textArena struct {
 	// text is the buffer in which a text is built.
 	text    []byte

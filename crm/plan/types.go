@@ -16,8 +16,8 @@ type Input struct {
 	// LastRevision is the deployment's newest revision, or nil. Settings whose meaning has not changed since are
 	// planned exactly as they are written there, so that unit ids stay the same.
 	LastRevision *model.Revision
-	// RecordedUnits are the deployment's unit records. If the deployment runs everywhere, they show where it runs,
-	// instead of PlacedOn.
+	// RecordedUnits are the deployment's unit records. A deployment with placement.everywhere has no PlacedOn, so these
+	// records show where it runs.
 	RecordedUnits []model.UnitStatus
 	// Clusters are the registered clusters, sorted by name.
 	Clusters []Cluster
@@ -37,8 +37,8 @@ type Input struct {
 	// PreviewOnly means that the plan is only shown to a user, and not carried out. Planning then does not fail while
 	// it is still unknown whether a cluster supports volumes; see Plan.VolumeUndecided.
 	PreviewOnly bool
-	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
-	// it.
+	// Explain requests an explanation (Plan.Verdicts) of why each cluster was selected or not. This costs time, so it
+	// is not set for plans that are carried out.
 	Explain bool
 	// narrowed means that Clusters holds only the clusters that the deployment mentions, see MakeLazy.
 	narrowed bool
@@ -52,8 +52,8 @@ type Cluster struct {
 	// Weight is the cluster's relative weight in the choice of clusters; the default is 100. A cluster of weight 0 is
 	// used only if a deployment names it.
 	Weight uint32
-	// Status is one of model.ClusterHealthy and so on. Reason and Message explain
-	// it, Since is when it began; they only serve explanations.
+	// Status is one of model.ClusterHealthy and so on. Reason and Message explain it, and Since is when it began; these
+	// three are used only in explanations.
 	Status  string
 	Reason  string
 	Message string
@@ -84,8 +84,8 @@ type Cluster struct {
 
 // Neighbours reports where deployments run, for affinity.
 type Neighbours interface {
-	// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores
-	// the units of the deployment except.
+	// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores the units of the
+	// deployment whose key is except.
 	ClassClusters(class, except string) []string
 	// DeploymentClusters returns the clusters with a unit of a deployment,
 	// sorted.
@@ -96,7 +96,8 @@ type Neighbours interface {
 type Policy struct {
 	// Availability is the target for deployments that request none.
 	Availability float64
-	// ClusterAvailability is assumed for a cluster that reports nothing to compute it from.
+	// ClusterAvailability is the availability that is assumed for a cluster that reports neither its availability nor
+	// its ready nodes.
 	ClusterAvailability float64
 	// MaxClusters limits the number of clusters for a deployment that does not name its clusters.
 	MaxClusters int
@@ -123,12 +124,13 @@ type Plan struct {
 	Placed []model.PlacedCluster
 	// VacantUnits are the units that the unregistered clusters in Placed would have. They must not be created.
 	VacantUnits []model.DeploymentUnit
-	// UnknownEnvs are targets that are now neither a cluster nor an environment. Nothing new is planned for them, but
-	// their entries in Placed are kept. UnknownWithStandIn lists those of them that have stand-in clusters.
+	// UnknownEnvs are the entries of target_envs that are now neither a cluster nor an environment. Nothing new is
+	// planned for them, but their entries in Placed are kept. UnknownWithStandIn lists those of them for which other
+	// clusters are used as substitutes.
 	UnknownEnvs        []string
 	UnknownWithStandIn []string
-	// Stranded are clusters that the deployment should leave and cannot: they
-	// are drained or avoided, and no other cluster fits. They stay selected.
+	// Stranded are clusters that the deployment should leave and cannot: they are being drained or are in its
+	// AvoidedClusters, and no other cluster fits. They stay selected.
 	Stranded []string
 	// StrandedReason explains why the deployment cannot leave the Stranded clusters.
 	StrandedReason string
@@ -139,8 +141,8 @@ type Plan struct {
 	// Template is a digest of what the units have in common, see
 	// model.Revision.
 	Template string
-	// Functions are the functions that the deployment names, or else those that its class binds,
-	// before scaling for the requested throughput. Their secrets have short names.
+	// Functions are the functions that the deployment names, or else those that its class binds, before scaling for the
+	// requested throughput. Their Secrets are named as the user wrote them, without the project's prefix.
 	Functions []model.FunctionDeploymentSpec
 	// Grid and Overrides are the deployment's odgm and env_overrides. ClassSpec is its class, and Bindings are the
 	// names of the class's bindings. All are in the form that was planned, which keeps the spelling and order of
@@ -156,9 +158,9 @@ type Plan struct {
 	// means that its units hold objects.
 	Deployment, Class string
 	Stateful          bool
-	// LossAllowedUpTo is the generation up to which a user has allowed this plan to lose the objects of units, or 0;
-	// see LossPermission. UnitsAtStake are the units whose objects the plan would lose without permission;
-	// MatchRecorded fills them in.
+	// LossAllowedUpTo is set if a user has allowed this plan to lose objects, and is otherwise 0. The permission covers
+	// the units whose generation is at most this value; see LossPermission. UnitsAtStake are the units whose objects
+	// the plan would lose without permission; MatchRecorded fills them in.
 	LossAllowedUpTo uint64
 	UnitsAtStake    []UnitAtStake
 	// AwaitingHandover lists the units that are deleted as soon as other units of the plan have received their objects.
@@ -182,15 +184,15 @@ type Plan struct {
 	// Input.PreviewOnly, and means that it is not known yet whether the deployment gets a volume by default.
 	Defaults        model.DeploymentDefaults
 	VolumeUndecided bool
-	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the
-	// only reason is that the deployment already exists without one.
+	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the only reason
+	// is that the deployment already exists without a volume.
 	NoVolume        string
 	StartedInMemory bool
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
 	// SiteSelection is a digest of the settings that select the sites of a deployment that runs everywhere, and
-	// otherwise empty. SelectionChanged means that it differs from the recorded digest. DropsSites means that this
-	// change removes sites with objects; MatchRecorded fills that in.
+	// otherwise empty. SelectionChanged means that it differs from the recorded digest. DropsSites means that the
+	// changed settings would remove sites that hold objects; MatchRecorded fills that in.
 	SiteSelection                string
 	SelectionChanged, DropsSites bool
 	// SiteLossAllowedUpTo is like LossAllowedUpTo, but applies only to the sites that stay in the plan. It remains

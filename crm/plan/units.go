@@ -52,8 +52,8 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 	return units, vacant, least, notes
 }
 
-// dataGrid returns the data grid settings for every unit. All clusters get the same settings,
-// because the members must agree on the membership.
+// dataGrid returns the data grid settings for every unit. All clusters get the same settings, because the deployment's
+// data grids must agree on which nodes exist.
 func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentSpec) (grid model.UnitODGM, note string) {
 	grid = requestedGrid(w.d, class)
 	if w.in.ShardType != "" {
@@ -79,13 +79,13 @@ func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentS
 	return grid, note
 }
 
-// quietLog is the default log level of data grids. If the platform's data grids log more, they
-// permanently stop accepting writes under load: their tracing then fails in the middle of a write.
+// quietLog is the default log level of data grids. At a more verbose level, the platform's data grids permanently stop
+// accepting writes under load, because their tracing code fails in the middle of a write.
 const quietLog = "warn"
 
-// newDefaults applies the defaults for deployments that were created after Input.ShardType was
-// introduced. Older deployments keep their defaults, or all their data grids would have to be
-// recreated.
+// newDefaults applies the default shard type and log level. It is called only if Input.ShardType is set, which is the
+// case for deployments that were created after these defaults were introduced. Older deployments keep their old
+// defaults, or all their data grids would have to be recreated.
 func (w *work) newDefaults(grid *model.UnitODGM) {
 	if grid.ShardType == nil {
 		grid.ShardType = new(w.in.ShardType) // a pointer into the input would keep all of it alive
@@ -134,7 +134,7 @@ func notNil[T any](list []T) []T {
 	return list
 }
 
-// ModuleURLs returns the URLs of the modules that functions run.
+// ModuleURLs returns the URLs of the WebAssembly modules that functions run.
 func ModuleURLs(functions []model.FunctionDeploymentSpec) (urls []string) {
 	for _, f := range functions {
 		if f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil {

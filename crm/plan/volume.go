@@ -22,8 +22,8 @@ const (
 // NeverPlaced reports whether a deployment has not had its first plan yet.
 func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
 
-// makePersistent plans a class on a volume if it can have one. Otherwise it plans the class in memory, or returns an
-// error if the class must have a volume (insistsOnVolume).
+// makePersistent plans a class with its objects on a volume, if it can have one. Otherwise it plans the objects in
+// memory, or returns an error if the class must have a volume (insistsOnVolume).
 func makePersistent(in Input, class model.Class) (Plan, error) {
 	why := volumeObstacle(&in.Deployment, class)
 	if insistsOnVolume(&in.Deployment, class) {
@@ -113,8 +113,9 @@ func (in *Input) cluster(name string) *Cluster {
 	return &in.Clusters[slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == name })]
 }
 
-// backToVolume returns an input in which the deployment is still placed in the cluster that has its volume, if a move
-// away from that cluster is unfinished. So the move is canceled when its cause disappears.
+// backToVolume handles a deployment that is in the middle of a move away from the cluster that has its volume. It
+// returns an input in which the deployment is still placed in that old cluster. So planning decides on the move anew,
+// and cancels it if its cause has disappeared. Any other input is returned unchanged.
 func backToVolume(in Input) Input {
 	if placed := in.Deployment.PlacedOn; len(placed) == 1 && placed[0].Replaces != "" && placed[0].For == "" {
 		home := placed[0]
@@ -167,12 +168,13 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 // isolate configures a data grid not to replicate its objects to other data grids.
 func isolate(grid *model.UnitODGM) {
 	grid.ShardType, grid.ReplicaCount = new(ownShardsOnly), new(uint32(1))
-	// Default to Zenoh's client mode. In peer mode, gateways keep calling a data grid after it is gone.
+	// Default to the client mode of Zenoh, the platform's messaging layer. In peer mode, gateways keep calling a data
+	// grid after it is gone.
 	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
 }
 
-// diskShard returns the id of a shard on disk. The data grid names the shard's folder after it, so
-// it must never change. It has 53 bits, which every JSON parser preserves exactly.
+// diskShard returns the id of a shard on disk. The data grid names the shard's folder after this id, so the id must
+// never change. It has 53 bits, which every JSON parser preserves exactly.
 func diskShard(collection string, partition uint32) uint64 {
 	sum := sha256.Sum256([]byte(collection))
 	return binary.BigEndian.Uint64(sum[:])>>(64-53+shardBits)<<shardBits | uint64(partition+1)

@@ -31,9 +31,9 @@ func (in *Input) reword(class *model.Class) {
 	class.FunctionBindings = inOrder(class.FunctionBindings, order, func(b model.FunctionBinding) string { return b.Name })
 }
 
-// bindingsBy infers the previous order of bindings from the functions that were resolved from them,
-// because revisions of earlier releases store only the functions. It returns nil if the bindings
-// are already in that order.
+// bindingsBy infers the order that a class's bindings had in the last revision from the order of that revision's
+// functions, because revisions stored by earlier releases have only the functions. It returns nil if the bindings are
+// already in that order.
 func bindingsBy(bindings []model.FunctionBinding, functions []model.FunctionDeploymentSpec) []string {
 	at := func(b model.FunctionBinding) int {
 		return slices.IndexFunc(functions, func(f model.FunctionDeploymentSpec) bool { return f.FunctionKey == b.FunctionKey })
@@ -157,8 +157,9 @@ func sameAmount(a, b *model.Quantity) bool {
 	return errA == nil && errB == nil && one == other
 }
 
-// rewordDefault returns before if it means the same as the value is, and otherwise is. A nil value stands for the
-// default, usual.
+// rewordDefault is given the current value of a setting (is) and its value in the last revision (before). It returns
+// before if both mean the same, and otherwise the current value. nil stands for the setting's default, which is passed
+// as usual.
 func rewordDefault[T comparable](is, before *T, usual T) *T {
 	if valueOr(is, usual) == valueOr(before, usual) {
 		return before

@@ -39,7 +39,8 @@ func (r *Relay) OpenShard(ctx context.Context, grid model.RunningGrid, collectio
 	})
 }
 
-// DialGuard connects to the guard of a data grid. The caller must close the connection.
+// DialGuard connects to the guard of a data grid, which is a sidecar in the data grid's pod. The caller must close the
+// connection.
 func (r *Relay) DialGuard(ctx context.Context, grid model.RunningGrid) (conn net.Conn, _ tunnel.GuardReport, _ error) {
 	report, err := askGrid(r, grid.Cluster, func(c crm.Pods) (report tunnel.GuardReport, err error) {
 		conn, report, err = c.DialGuard(ctx, grid)
@@ -48,8 +49,9 @@ func (r *Relay) DialGuard(ctx context.Context, grid model.RunningGrid) (conn net
 	return conn, report, err
 }
 
-// askGrid is like askPods, but it does not count against the cluster's limit of concurrent queries, because one class
-// that hangs would use up that limit. The API limits these requests per deployment instead.
+// askGrid runs a query that needs access to a cluster's Kubernetes. Unlike askPods, it does not count against the
+// cluster's limit of concurrent queries, because calls to one class that hangs would use up that limit. The API limits
+// these requests per deployment instead.
 func askGrid[T any](r *Relay, cluster string, question func(crm.Pods) (T, error)) (none T, _ error) {
 	client, known := r.fleet.Client(cluster)
 	if !known {

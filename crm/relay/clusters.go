@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ClusterInventory is the recorded view of the clusters.
+// ClusterInventory is the state of the clusters as it is recorded in the replicated store.
 type ClusterInventory interface {
 	// Infos returns all clusters, sorted by name. The caller must not modify the result.
 	Infos() []model.ClusterInfo
@@ -20,7 +20,7 @@ type ClusterInventory interface {
 	WaitFor(ctx context.Context, index uint64) error
 }
 
-// Prober has fresher information about the clusters than the records.
+// Prober probes the clusters from this node, and so has fresher information about their health than the store has.
 type Prober interface {
 	// View returns a cluster's health as the API should show it. recorded is the stored health, and lastContact is how
 	// long ago this node heard from the leader.

@@ -92,7 +92,8 @@ func (r *Relay) locations(id, cluster string) (locations []location, failed []mo
 		}
 		at := location{ref.Cluster, ref.CRMID}
 		if at.id == "" {
-			// The CRM has not confirmed the unit, so try the id that we requested.
+			// The CRM has not reported its own id for the unit yet, so try the id that the control plane gave to the
+			// unit.
 			at.id = ref.Unit
 		}
 		locations = append(locations, at)

@@ -62,8 +62,9 @@ func (r *Relay) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obs
 	return crm.NoVolumeReason(err), claim
 }
 
-// Restart replaces the pod of a unit's data grid, which must be on a volume. known is the image that PrepareRestart has
-// returned, or "". Restart, PrepareRestart and UpgradeAgent make many requests, so only ctx limits their time.
+// Restart replaces the pod of a unit's data grid. The data grid must keep its objects on a volume. known is the image
+// that PrepareRestart has returned, or "". Restart, PrepareRestart and UpgradeAgent make many requests, so only ctx
+// limits their time.
 func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus, known string) error {
 	_, err := askGrid(r, unit.Cluster, func(c crm.Pods) (any, error) {
 		return nil, c.RestartDataGrid(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID), known)
@@ -71,8 +72,8 @@ func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus, known string
 	return err
 }
 
-// PrepareRestart reports what Restart would change. If the data grid would get a new image, PrepareRestart also makes
-// its machine pull that image.
+// PrepareRestart reports what Restart would change. If the data grid would get a new image, PrepareRestart also pulls
+// that image to the machine on which the data grid runs.
 func (r *Relay) PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error) {
 	return askGrid(r, unit.Cluster, func(c crm.Pods) (model.RestartPlan, error) {
 		return c.PrepareRestart(ctx, cmp.Or(unit.CRMID, unit.ID), known)
@@ -84,7 +85,7 @@ func (r *Relay) UpgradeAgent(ctx context.Context, cluster, image string, dryRun 
 	return askGrid(r, cluster, func(c crm.Pods) (model.AgentUpgrade, error) { return c.UpgradeAgent(ctx, image, dryRun) })
 }
 
-// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+// ClaimsForRestore returns the PersistentVolumeClaims that a restore of a unit's objects would use.
 func (r *Relay) ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error) {
 	claims, err := askPods(ctx, r, unit.Cluster, func(ctx context.Context, c crm.Pods) (model.RestoreClaims, error) {
 		return c.ClaimsForRestore(ctx, unit.CRMID)

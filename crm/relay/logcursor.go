@@ -66,8 +66,9 @@ const (
 	detailBit       = 1 << 63
 )
 
-// encode returns the cursor as text. It includes the positions of the given pods, and the newest positions of other
-// pods, because their clusters may answer again. The result must fit into a query parameter.
+// encode returns the cursor as text, which must fit into a query parameter. It includes the positions of the given
+// pods. It also keeps the newest positions of up to model.MaxLogPods other pods, because such a pod may be missing only
+// while its cluster does not answer.
 func (c logCursor) encode(pods []*podLog) string {
 	var raw []byte
 	others := 0

@@ -62,8 +62,8 @@ func (p *podLog) read(ctx context.Context, c crm.Pods, following bool) error {
 	return nil
 }
 
-// Logs reads the logs of the pods of units. A log that cannot be read becomes a note; it is an
-// error only if none can be read.
+// Logs reads the logs of the pods of units. If a log cannot be read, a message in the result's Notes says so. Logs
+// returns an error for that only if no log can be read.
 func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
 	logs := model.Logs{Lines: []model.LogLine{}, Notes: []string{}}
 	cursor, err := parseLogCursor(q.After)

@@ -44,9 +44,9 @@ func New(fleet Fleet, inv Inventory, cfg Config) *Relay {
 	}
 }
 
-// List returns the records that q selects, from all clusters or from q.Cluster. A cluster that does
-// not answer is listed in Failed. A cluster with an open circuit is skipped unless q names it.
-// Errors: invalid if the cluster does not exist, unavailable if too many queries are running.
+// List returns the records that q selects, from all clusters or from q.Cluster. A cluster that does not answer is
+// listed in Failed. A cluster whose circuit breaker is open, because it has not answered for some time, is skipped
+// unless q names it. Errors: invalid if the cluster does not exist, unavailable if too many queries are running.
 func (r *Relay) List(ctx context.Context, q model.RecordQuery) (model.RecordList, error) {
 	list := model.RecordList{Records: []model.DeploymentRecord{}}
 	names, err := r.asked(q.Cluster, &list.Failed)
@@ -104,7 +104,7 @@ func (r *Relay) pages(ctx context.Context, cluster string, client crm.Client, q 
 	for {
 		page, err := client.Records(ctx, crm.Origin{}, crm.RecordFilter{Package: q.Package, Limit: r.cfg.PageSize, Offset: len(seen)})
 		if err != nil {
-			// The earlier pages are incomplete but still useful.
+			// The records from the pages that were read so far are incomplete, but still useful.
 			return finished(records), err
 		}
 		before := len(seen)

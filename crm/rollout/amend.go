@@ -6,9 +6,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// amend updates s.History with the effect of the newest revision on earlier ones: a rollback rejects revisions, and an
-// urgent fix demotes a provisionally good one. It returns the changed revisions. A new Rejection is left empty, because
-// only the leader knows its time.
+// amend updates s.History with the effect of the newest revision on earlier ones, and returns the changed revisions. A
+// rollback marks the revisions that it undoes as rejected. An urgent fix (a revision that may ignore the clusters'
+// maintenance windows) takes the good status from a provisionally good revision; see demotedByUrgentFix. A new
+// Rejection is left empty, because only the leader knows its time.
 func (s *DeploymentInput) amend(update *model.Revision, all subjects) (amended []model.Revision) {
 	if update.Revision != s.Deployment.Revision {
 		amended = s.rejectedBy(update, all)
@@ -42,15 +43,17 @@ func (s *DeploymentInput) rejectedBy(update *model.Revision, all subjects) (reje
 	return rejected
 }
 
-// MayReject reports whether a failed check should mark a revision as rejected. It should only if there is a good
-// revision with other content to go back to.
+// MayReject reports whether a revision that has failed the rollout's check should be marked as rejected. It should only
+// if there is a good revision (one that has passed its rollout) with other content to go back to.
 func (h History) MayReject(r *model.Revision) bool {
 	good := h.Good()
 	return good != nil && !r.HasContentOf(good)
 }
 
-// demotedByUrgentFix returns the provisionally good revision, if any, with its good status removed, because an urgent
-// fix follows it. Otherwise a rollback of the fix would give that revision to clusters that never ran it.
+// demotedByUrgentFix is called when the newest revision is an urgent fix. It returns the provisionally good revision,
+// if any, with its good status removed. A revision is provisionally good if it became good only because a newer one
+// replaced it while it waited for windows. If it stayed good, a rollback of the fix would give it to clusters that
+// never ran it.
 func (h History) demotedByUrgentFix() []model.Revision {
 	for i, r := range slices.Backward(h) {
 		switch {

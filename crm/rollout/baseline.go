@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Baseline is one member's part of the first revision of a group that running deployments have joined. It has the
-// content of the member's good revision, so it changes no unit.
+// The deployments of a group (its members) share one rollout. When running deployments join a group, the group starts
+// with a baseline revision, and Baseline is one member's part of it. It has the content of the member's good revision
+// (the newest one that has passed), so it changes no unit.
 type Baseline struct {
 	// Revision is the revision to store. Its creation time and its author are not set yet.
 	Revision model.Revision
@@ -68,7 +69,8 @@ func (s *DeploymentInput) goodContent(number uint64) model.Revision {
 }
 
 // completeStatus returns a Complete status for the baseline revision if the rollouts of all members are complete, and
-// otherwise nil. Without that status, the sites that are behind would hold up a rollout that changes nothing.
+// otherwise nil. Without that status, the baseline revision would start a rollout that changes nothing, and yet waits
+// for the sites that earlier rollouts have left behind.
 func (all subjects) completeStatus(number uint64) *model.RolloutStatus {
 	var status model.RolloutStatus
 	var behind, missed []string

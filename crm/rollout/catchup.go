@@ -6,12 +6,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A catch-up gives the good revision to a cluster that runs an older one. This file decides when a catch-up begins, and
-// what follows if it fails.
+// A catch-up gives the good revision (the newest one that has passed) to a cluster that runs an older one, for example
+// because the cluster was offline during the rollout. Afterwards the good revision's check, a method call that must
+// succeed, is made there. This file decides when a catch-up begins, and what follows if it fails.
 
 // catchesUp reports whether a cluster gets the good revision while it waits for the update (the newest revision).
-// release is why it waits. There is no catch-up if the update is urgent or about to arrive, because the update may be
-// the fix for the good revision.
+// release is why the cluster waits. There is no catch-up if the update is urgent or about to arrive, because the update
+// may fix a fault of the good revision.
 func (r *round) catchesUp(c *Cluster, release Hold) bool {
 	soon := []model.RolloutCause{model.CauseWave, model.CauseUnavailable, model.CauseModules, model.CauseUnprepared}
 	isNext := slices.Contains(soon, release.Cause) && !r.optional[c]
@@ -66,9 +67,9 @@ func (r *round) failsToCatchUp(c *Cluster) bool {
 	return r.isCatchingUp(c) && (c.fails() || c.TimeInPhase >= r.Deadline) || r.failsGoodCheck(c)
 }
 
-// catchUpFails is the gate that stops further catch-ups while one is failing. A failure in a cluster with a window
-// stops the catch-ups of all clusters with windows, because nobody is awake then to intervene. A failed check stops all
-// catch-ups.
+// catchUpFails is the gate (see gates.go) that stops further catch-ups while one is failing. A failure in a cluster
+// with a maintenance window stops the catch-ups of all clusters with such windows, because windows are usually at
+// night, when nobody can intervene. A failed check stops all catch-ups.
 func catchUpFails(r *round, c *Cluster, change Change) Hold {
 	if stops := r.pace.catchUpFailsCheck || r.pace.catchUpFails && c.Window != nil; change != CatchUp || !stops {
 		return Hold{}

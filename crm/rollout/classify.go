@@ -11,8 +11,8 @@ import (
 
 var objectsHold = Hold{model.CauseObjects, "objects would be lost", UntilUserActs}
 
-// clusters builds the Cluster of each selected cluster. noGood says why the good revision has no plan, and is zero if
-// it has one.
+// clusters builds the Cluster of each cluster that the deployment's placement selects. noGood says why the good
+// revision (the newest one that has passed) has no plan, and is zero if it has one.
 func (s *DeploymentInput) clusters(found *Situation, noGood Hold) []Cluster {
 	selection := cmp.Or(s.Plan, found.GoodPlan)
 	if selection == nil {
@@ -50,7 +50,8 @@ func (s *DeploymentInput) classify(c *Cluster, found *Situation) {
 		c.UpdateHold = s.holdOf(s.Plan, c.Name, there, false)
 	}
 	if good := found.GoodPlan; good != nil {
-		// Objects at risk in other sites must not keep this site on a rejected revision.
+		// If this site runs a rejected revision, it returns to the good one even if the good revision's plan would lose
+		// objects at other sites.
 		c.GoodHold = s.holdOf(good, c.Name, there, old != nil && (found.Policy.Rollback || s.History.Rejects(old.Revision)))
 		c.Unchanged = s.Plan != nil && good.UnitIn(c.Name).Content() == s.Plan.UnitIn(c.Name).Content()
 		c.SameAsGood = c.Unchanged
@@ -80,8 +81,9 @@ func (s *DeploymentInput) classifyContent(c *Cluster, there []model.UnitStatus, 
 	case s.has(c, s.Plan, c.UpdateHold, update, found.Policy.Passed):
 		c.FormerContent = s.formerOf(c, found)
 		c.Has, c.Unchanged = HasUpdate, c.Unchanged && c.Revision != update
-		// A unit that caught up with a revision which is no longer good must also pass the soak and the check of a
-		// wave.
+		// A unit may have caught up with a good revision that has since lost its good status. Such a unit joins the
+		// current wave (the clusters that change together), so that it must run for the soak time and pass the
+		// rollout's check.
 		lacksMark := c.Revision == update && s.marksNoWaves() || c.Unchecked && found.Policy.Good < c.Revision
 		c.InWave = c.InWave || lacksMark && found.Policy.tests()
 		c.UpdateSent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
@@ -119,8 +121,9 @@ func (s *DeploymentInput) formerOf(c *Cluster, found *Situation) Content {
 	return s.History.contentOf(&model.UnitStatus{ID: c.Unit.ID, Revision: c.Revision}, found.Good)
 }
 
-// needsFix reports whether a unit fails because of its content, so that a new release may fix it. A lack of capacity
-// for a revision that has already passed does not count: a release outside the window would fail at that site too.
+// needsFix reports whether a unit fails because of its content, so that a new release may fix it. It is false if the
+// site only lacks capacity for a revision that has already passed. A new release would fail there too, so it must not
+// skip the site's maintenance window.
 func needsFix(u *model.UnitStatus, good uint64) bool {
 	lacksRoom := u.Reason == model.ReasonUnschedulable || u.Reason == model.ReasonPodsRefused || u.Reason == model.ReasonScaledToZero
 	return u.Failing() && u.OldRevision == 0 && (!lacksRoom || u.Revision > good)
@@ -130,8 +133,9 @@ func needsFix(u *model.UnitStatus, good uint64) bool {
 // the fix for that failure.
 const recoveryTime = 10 * time.Minute
 
-// timeToRecover returns how much of recoveryTime is left for a failing unit, or 0 if the update counts as its fix at
-// once. An update without a creation time is being stored right now, so it is newer than the failure.
+// timeToRecover returns how much of recoveryTime is left for a failing unit, or 0 if the update counts as the unit's
+// fix at once, as it does if it is newer than the failure. An update without a creation time is being stored right now,
+// so it is newer than the failure.
 func (s *DeploymentInput) timeToRecover(u *model.UnitStatus, found *Situation) time.Duration {
 	released := found.Update.CreatedAt
 	if u.Revision > found.Policy.Good || released.IsZero() || !u.LastTransitionTime.After(released) {
@@ -215,23 +219,24 @@ func newestServing(there []model.UnitStatus) (newest *model.UnitStatus) {
 	return newest
 }
 
-// wasAsked reports whether a cluster has been asked to run a unit, even if the call failed. A change that is revoked
-// when the window closes counts only once the cluster has accepted it, because a site may be switched off at any time
-// of the night.
+// wasAsked reports whether a cluster has been asked to run a unit, even if the call failed. Some changes are revoked
+// when the site's maintenance window closes. Such a change counts only once the cluster has accepted it, because the
+// site may be switched off at any time of the night.
 func wasAsked(u *model.UnitStatus) bool {
 	open := u.Runs != "" || u.Phase == model.UnitPending && u.CRMID == ""
 	return u.Attempts > 0 && u.OldRevision == 0 || !open
 }
 
-// marksNoWaves reports whether release 0.8 left the rollout. It marked no units, so all that it has changed count
-// as the current wave.
+// marksNoWaves reports whether the stored status of an unfinished rollout was written by release 0.8. That release did
+// not set InWave in unit records, so all units that the rollout has changed count as the current wave.
 func (s *DeploymentInput) marksNoWaves() bool {
 	status := s.Deployment.RolloutStatus
 	return status != nil && status.Reason == "" && status.Phase != model.RolloutComplete
 }
 
 // holdOf returns why plan p cannot give a cluster its unit now, or the zero Hold. If returns is true, the cluster is
-// leaving a rejected revision, and does not wait for objects at other sites that the plan drops.
+// going back from a rejected revision. It then need not wait, even if p removes other sites and would lose their
+// objects.
 func (s *DeploymentInput) holdOf(p *plan.Plan, cluster string, there []model.UnitStatus, returns bool) Hold {
 	if slices.Contains(p.Blocked, cluster) {
 		if slices.Contains(p.AccessUndetected, cluster) {

@@ -8,7 +8,9 @@ import (
 )
 
 // Cluster is the state of one selected cluster, as a rollout sees it. In the comments below, the update is the newest
-// revision.
+// revision, and the good revision is the newest one that has passed. A wave is a set of clusters that change together.
+// It passes once its units have run for the soak time, and the check (a call of the method in rollout.check) has
+// succeeded.
 type Cluster struct {
 	Name string
 	// Has says which revision's unit the cluster has.
@@ -40,7 +42,8 @@ type Cluster struct {
 	// RunsOlderRevision means that the cluster runs a revision from before the good one, going by the number in its
 	// unit record.
 	RunsOlderRevision bool
-	// Window is when the cluster may change; nil means always. Decide computes the embedded windowState from it.
+	// Window is the maintenance window in which the cluster may change; nil means always. Decide computes the embedded
+	// windowState from it.
 	Window *model.Window
 	windowState
 	Health
@@ -48,8 +51,8 @@ type Cluster struct {
 	Preparation Preparation
 	// Restoring says which changes must wait for a restore of the cluster's objects. It is 0 if no restore runs.
 	Restoring RestoreStage
-	// Backup is the state of the backup before the cluster's change. Decide sets backupHasFailed if the cluster lacks
-	// the update and that backup has failed.
+	// Backup is the state of the backup that is made just before the cluster changes. Decide sets backupHasFailed if
+	// the cluster lacks the update and that backup has failed.
 	Backup          Backup
 	backupHasFailed bool
 	// Canary means that rollout.canary names the cluster.
@@ -81,15 +84,16 @@ type Cluster struct {
 	// Unit is the old record. LastMessage is the cluster's last message about the unit.
 	Unit        *model.UnitStatus
 	LastMessage string
-	// FormerContent is used only in groups. It is the Content that a unit with HasUpdate counts as, if another member
-	// of the group lacks the update at this site.
+	// FormerContent is used only in a group of deployments that share one rollout. If this member has the update, but
+	// another member lacks it at this site, then this member's unit counts as FormerContent instead of HasUpdate.
 	FormerContent Content
 	// MayHoldObjects means that the unit may hold objects, so it is not removed when its deployment is withdrawn from
 	// its group.
 	MayHoldObjects bool
 
-	// These fields are set only for a group. parts holds each member's view of this site. member is the key of the
-	// member that State and Unit describe. refused is the key of a member that the site cannot take.
+	// These fields are set only for a group of deployments (its members) that share one rollout. parts holds each
+	// member's view of this site. member is the key of the member that State and Unit describe. refused is the key of a
+	// member that the site cannot take.
 	parts           []part
 	member, refused string
 }
@@ -135,7 +139,7 @@ const (
 	// Online means that the cluster answers.
 	Online Link = iota
 	// Unresponsive means that the cluster is silent or cannot be called, but is not recorded as unreachable yet. Its
-	// wave waits for it, and it begins no change that a wave, a check or max_offline protects.
+	// wave waits for it. No change begins there if the rollout uses waves, a check or max_offline for that change.
 	Unresponsive
 	// Offline means that the cluster is recorded as unreachable.
 	Offline
@@ -149,14 +153,15 @@ type Check struct {
 	// is a command line with which a user can repeat that call.
 	Failures         int
 	Outcome, Command string
-	// UnreachedReason is why the last call did not reach the method, or "" if it did. UnreachedCalls counts consecutive
-	// calls that did not reach the method through the cluster's fault.
+	// UnreachedReason is why the last call did not reach the method, or "" if it did. UnreachedCalls counts the
+	// consecutive calls that did not reach the method because of a problem in the cluster.
 	UnreachedReason string
 	UnreachedCalls  int
 	// SiteUnreachable means that the whole site did not answer at the time of the last call. The cluster's health will
 	// report that outage.
 	SiteUnreachable bool
-	// NextCallAt is when a routine check outside a rollout is called again if it has not passed, in Unix seconds.
+	// NextCallAt applies to a routine check outside a rollout that has not passed. It is the time of the next call, in
+	// Unix seconds.
 	NextCallAt int64
 	// Method names the checked method and its deployment. It is set only if the Check summarizes the members of a group
 	// at one site.
@@ -183,8 +188,9 @@ func (c *Cluster) frozen() bool { return c.closed && c.Window.IsFrozen() }
 // fails reports whether the cluster answers, and can't run the update.
 func (c *Cluster) fails() bool { return c.changing() && c.State != Starting }
 
-// behind reports whether the rollout goes on without the cluster: the cluster is skipped (see windowState), is set
-// aside as sick, or is offline and has not passed with the update.
+// behind reports whether the rollout goes on without the cluster. That is so if the cluster is skipped (see
+// windowState), or if it was failing before the update and still is (setAside), or if it is offline and the update has
+// not passed there.
 func (c *Cluster) behind() bool {
 	hasPassed := c.runsUpdate() && !c.InWave
 	return c.skipped || c.setAside || c.offline() && !hasPassed

@@ -9,7 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Decision is what a rollout does now.
+// Decision is what a rollout does now. In this file, the update is the newest revision, and the good revision is the
+// newest one that has passed. A wave is a set of clusters that change together, and the check is a method call that
+// must succeed in them. A cluster's window is the time in which it may change.
 type Decision struct {
 	// Status is the rollout status to record.
 	Status model.RolloutStatus
@@ -27,8 +29,9 @@ type Decision struct {
 	PassesSoFar bool
 	// FailedIn names the clusters that make the rollout, or a catch-up, fail in this decision.
 	FailedIn []string
-	// Withdraws reports whether this deployment must leave a cluster, because the cluster is to run a revision of the
-	// group that does not include the deployment. It may be nil.
+	// Withdraws reports whether this deployment must leave a cluster. That happens only in a group of deployments that
+	// share one rollout, when the cluster is to run a revision of the group that does not include this deployment. The
+	// function may be nil.
 	Withdraws func(cluster string) bool
 }
 
@@ -49,8 +52,9 @@ type Step struct {
 	// Revocable means that the change in Begins is cancelled if the cluster's window closes before the change has
 	// interrupted the running unit.
 	Revocable bool
-	// PriorSickness is the new value of Excuse in the cluster's unit records: how the site was sick before its change.
-	// CallsPreCheck means that the check of the revision that the cluster runs now is to be called.
+	// PriorSickness is the new value of Excuse in the cluster's unit records. It says how the site was sick (already
+	// down, or failing its check) before its change. CallsPreCheck means that the check of the cluster's current
+	// revision is to be called.
 	PriorSickness string
 	CallsPreCheck bool
 	// IsPreparing means that the cluster is being prepared for a change. FetchesModules means that it should download
@@ -110,8 +114,8 @@ type round struct {
 	// wasBehind holds the clusters of previous.Behind.
 	wasBehind map[string]bool
 	// all are the selected clusters. members are the clusters whose results count for the update, and optional marks
-	// the others. A site is optional if it never ran the class while another site runs it, or if it is set aside as
-	// sick. An optional site neither fails nor delays the rollout.
+	// the others. A site is optional if it never ran the class while another site runs it, or if it was sick before the
+	// update and still is. An optional site neither fails nor delays the rollout.
 	all, members fleet
 	optional     map[*Cluster]bool
 	// open means that the update is being rolled out. completes means that this decision completes the rollout.
@@ -200,8 +204,8 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	return r
 }
 
-// admit gives each cluster the update if no gate objects (see gates.go). Otherwise it gives the cluster the good
-// revision, if the cluster needs it and no gate objects to that change.
+// admit gives each cluster the update, unless a gate (one of the functions in gates.go) makes the cluster wait. A
+// cluster that must wait gets the good revision instead, if it needs that revision and no gate blocks that change.
 func (r *round) admit() {
 	r.admitEach()
 	if slices.Contains(r.pace.isUnprepared[:], true) {
@@ -283,10 +287,10 @@ func (r *round) fallbackOf(c *Cluster) Change {
 	return 0
 }
 
-// sortForAdmission orders the clusters for their waves. Canaries come first, then the clusters that answer, ordered by
-// urgency, and among equals those that serve. A rollback begins with the newest units, because they have the rejected
-// revision. With windows, a release begins with the oldest units; otherwise short windows would always reach the same
-// clusters.
+// sortForAdmission orders the clusters for their waves. Canaries come first. The other clusters are ordered by whether
+// they answer, then by urgency, then by revision, and last by whether they serve. By revision, a rollback begins with
+// the newest units, because they have the rejected revision. If clusters have windows, a release begins with the oldest
+// units; otherwise short windows would always reach the same clusters.
 func (r *round) sortForAdmission() []int {
 	r.order = make([]int, len(r.all))
 	for i := range r.order {
@@ -339,8 +343,8 @@ func (r *round) beginning() (found fleet) {
 // atOnce is a wait so short that the next decision follows this one.
 const atOnce = time.Millisecond
 
-// answerPoll is how often a rollout checks whether a silent cluster has answered. It must poll, because an answer
-// changes no record.
+// answerPoll is how often a rollout checks whether an unresponsive cluster has answered. It must poll, because an
+// answer changes no stored record, and so triggers no new decision.
 const answerPoll = 2 * time.Second
 
 // requeueAfter returns the time until the decision may change by itself, or 0.

@@ -17,7 +17,8 @@ type failure struct {
 	clusters fleet
 	// old means that the rollout was Failed before this decision.
 	old bool
-	// isOfModule means that a WebAssembly module is missing or corrupt, so the sites that need it can never catch up.
+	// isOfModule means that the cause of the failure is a missing or corrupt WebAssembly module, so the sites that need
+	// the module can never get the revision.
 	isOfModule bool
 	// left is the time until the progress deadline, if the rollout is waiting for some cluster.
 	left time.Duration
@@ -79,8 +80,8 @@ func (r *round) failedIn(s model.RolloutStatus) []string {
 }
 
 // awaited returns the clusters to which the progress deadline applies. An offline cluster that has not begun to change
-// counts only when no other cluster is left. A cluster with a window may be switched off at night, so its absence
-// starts no deadline.
+// counts only when the rollout has no other cluster left to change. A cluster with a maintenance window may be switched
+// off at night, so its being offline starts no deadline.
 func (r *round) awaited() fleet {
 	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil && !c.Preparation.unprepared }
 	away := r.members.count(isAway)
@@ -103,8 +104,8 @@ func (r *round) staysFailed() bool {
 	return r.absence.behind.count(func(c *Cluster) bool { return r.wasBehind[c.Name] }) == len(r.wasBehind)
 }
 
-// needsResume reports whether only a user can restart the rollout, even if all units run. That is so after a failed
-// check, and after several clusters went offline during their waves.
+// needsResume reports whether only a user can restart the rollout, even if all units run. That is so after the
+// rollout's check has failed, and after several clusters went offline while they were changing.
 func (r *round) needsResume() bool {
 	return r.absence.suspicious || r.wasFor(model.RolloutPaused, model.RolloutClustersLost) || r.wasFor(model.RolloutFailed, model.RolloutCheckFailed)
 }
@@ -128,13 +129,15 @@ func (r *round) givesUp() bool {
 	return r.RollsBack && r.Fallback != FallbackSame
 }
 
-// abandoned reports whether the update counts as rejected, although no rollback has replaced it.
+// abandoned reports whether the update was given up, but is still the newest revision because no rollback revision
+// could be stored. The update then counts as rejected all the same.
 func (r *round) abandoned() bool {
 	return r.givesUp() && (r.Fallback == FallbackHindered || r.was(model.RolloutFailed))
 }
 
 // goesOnIn reports whether a cluster may still get the update, given the rollout's failures. A parallel rollout has
-// reached most clusters by the time it fails, so it continues, except in new sites and in clusters with a window.
+// reached most clusters by the time it fails, so it continues, except at sites where the deployment never ran and in
+// clusters with a maintenance window.
 func (r *round) goesOnIn(c *Cluster) bool {
 	switch {
 	case r.needsResume(), r.givesUp(), r.failure.reason == model.RolloutCheckFailed:
@@ -168,8 +171,8 @@ func (r *round) stalled(reason model.RolloutReason) time.Duration {
 }
 
 // restartsDeadline reports whether a wait for the given reason starts a fresh progress deadline, because the previous
-// wait had no deadline. A unit that stops during its soak time gets no fresh deadline, because the soak exists to find
-// such failures.
+// wait had no deadline. The soak time, for which new units must keep running before the rollout goes on, is an
+// exception. A unit that stops then gets no fresh deadline, because the soak exists to find such failures.
 func (r *round) restartsDeadline(reason model.RolloutReason) bool {
 	was := r.previous.Reason
 	if was == model.RolloutSoaking {

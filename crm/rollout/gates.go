@@ -29,8 +29,8 @@ type Hold struct {
 type HoldEnd uint8
 
 const (
-	// UntilFactsChange ends by itself, and leaves the rollout Progressing. If the rollout has nothing else to do, its
-	// reason is Waiting, which has no deadline.
+	// UntilFactsChange is a wait that ends without a user's action, and leaves the rollout Progressing. If the rollout
+	// has nothing else to do, the reason in its status is Waiting, which has no deadline.
 	UntilFactsChange HoldEnd = iota
 	// UntilUserActs needs a user's action. If the rollout has nothing else to do, it pauses with the reason Held.
 	UntilUserActs
@@ -76,8 +76,8 @@ func unverified(r *round, c *Cluster, _ Change) Hold {
 	return Hold{}
 }
 
-// planned blocks a change if the plan that the cluster would get forbids it, because objects would be lost or access to
-// Kubernetes is missing.
+// planned blocks a change if the plan of the revision that the cluster would get cannot be applied there, because
+// objects would be lost or access to Kubernetes is missing.
 func planned(_ *round, c *Cluster, change Change) Hold {
 	if change == Release {
 		return c.UpdateHold
@@ -89,10 +89,11 @@ const fullText = "its volume is or was full, so it counts as offline"
 
 var unresponsiveHold = Hold{model.CauseOffline, "it does not answer at the moment", UntilItsTurn}
 
-// offline blocks the changes of an offline or unresponsive cluster. A recorded change would reach the cluster when it
-// comes back, even if the revision had turned out bad by then. The exception is a change that no wave, check, window,
-// backup or max_offline protects. A volume that was full allows no exception, because the change would arrive at once
-// and may restart the data grid.
+// offline blocks the changes of an offline or unresponsive cluster. A change that is recorded now would reach the
+// cluster when it comes back, even if the revision had turned out bad by then. A change is allowed all the same if the
+// rollout takes no precautions for it: no waves, check, window, backup or max_offline. That exception does not apply to
+// a cluster that counts as offline because its volume was full. Such a cluster answers, so the change would arrive at
+// once and might restart the data grid.
 func offline(r *round, c *Cluster, change Change) Hold {
 	protectsUnit := c.Has != HasNone && (r.Check != nil || c.Window != nil || r.needsBackup(c, change))
 	unguarded := change == Repair || r.pace.allAtOnce && !protectsUnit
@@ -111,8 +112,9 @@ func offline(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseOffline, "it is offline", UntilItsTurn}
 }
 
-// paused blocks all changes of a paused deployment, except repairs of missing units. It blocks a rollback too: a
-// rollback lifts the pause, so the user must have paused again afterwards.
+// paused blocks all changes of a paused deployment, except repairs of missing units. It blocks a rollback too.
+// Requesting a rollback lifts the pause, so if the deployment is paused during a rollback, the user has paused it again
+// on purpose.
 func paused(r *round, _ *Cluster, change Change) Hold {
 	if !r.Paused || change == Repair {
 		return Hold{}
@@ -121,7 +123,7 @@ func paused(r *round, _ *Cluster, change Change) Hold {
 }
 
 // stopped blocks the releases of a rollout that has failed. It also blocks all changes in the decision that completes
-// or gives up the rollout, because the good revision is about to change.
+// or gives up the rollout, because the good revision (the newest one that has passed) is about to be a different one.
 func stopped(r *round, c *Cluster, change Change) Hold {
 	switch {
 	case r.completes, r.givesUp() && r.Fallback != FallbackHindered:
@@ -132,8 +134,8 @@ func stopped(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseStopped, "the rollout has stopped", UntilItsTurn}
 }
 
-// groupConflict blocks the releases of a group whose members have conflicting settings, until a user resolves the
-// conflict.
+// groupConflict blocks the releases of a group of deployments that share one rollout, if their settings conflict. A
+// user must resolve the conflict.
 func groupConflict(r *round, _ *Cluster, change Change) Hold {
 	if change != Release {
 		return Hold{}
@@ -141,7 +143,7 @@ func groupConflict(r *round, _ *Cluster, change Change) Hold {
 	return r.ConflictHold
 }
 
-// approval limits a revision that needs an approval to the canaries.
+// approval lets only the canary clusters get a revision that still needs a user's approval.
 func approval(r *round, c *Cluster, change Change) Hold {
 	if change != Release || !r.needsApproval || c.Canary {
 		return Hold{}
@@ -149,9 +151,9 @@ func approval(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseApproval, "it waits for an approval", UntilItsTurn}
 }
 
-// previousWave starts a wave only when the previous wave has passed, and limits the size of the wave. Releases are
-// counted apart from changes to the good revision, so that a cluster that cannot roll back does not delay a newer
-// revision.
+// previousWave starts a wave (a set of clusters that change together) only when the previous wave has passed, and
+// limits the size of the wave. Releases of the newest revision are counted apart from changes to the good revision, so
+// that a cluster that cannot roll back does not delay a newer revision.
 func previousWave(r *round, c *Cluster, change Change) Hold {
 	var waits bool
 	switch {
@@ -159,8 +161,9 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 		// A wave would not wait for an optional site (see round.optional), so such a site gets the good revision first.
 		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
 	case change == Release:
-		// Without waves, a cluster comes late only if its window opened later, or if it was offline. It waits for the
-		// pending checks, unless its preparation has begun, which waiting would cancel.
+		// In a rollout without waves, a cluster changes later than the others only if its window opened later, or if it
+		// was offline. Such a cluster waits until the check has succeeded in the clusters that have already changed. It
+		// does not wait if its preparation has begun, because waiting would cancel the preparation.
 		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Preparation.Begun && !c.Backup.Begun
 	case change == ReturnToGood, r.catchesUpInWaves(c, change):
 		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[ReturnToGood]+r.pace.begun[CatchUp] >= r.pace.size)

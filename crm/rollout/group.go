@@ -15,7 +15,8 @@ import (
 // Group holds the situations of a group's members, or of one deployment that is in no group.
 type Group []Situation
 
-// lead returns the first member that is not withdrawn. It supplies the values that all members have in common.
+// lead returns the first member that is not withdrawn, that is, left out of the group's newest revision. That member
+// supplies the values that all members have in common.
 func (g Group) lead() *Situation {
 	return &g[max(0, slices.IndexFunc(g, func(s Situation) bool { return !s.Withdrawn }))]
 }
@@ -134,8 +135,8 @@ func (r *round) share(c *Cluster, site Step, p part) Step {
 	return step
 }
 
-// repair recreates the missing unit of a member. The member gets the update (the newest revision) if the rest of the
-// site has the update, and otherwise the good revision.
+// repair recreates the missing unit of a member. The member gets the update (the newest revision) if the other members
+// at the site have the update, and otherwise the good revision (the newest one that has passed).
 func (r *round) repair(c *Cluster, p part, step *Step) {
 	due, alone := DueGood, *p.Cluster
 	switch {
@@ -151,8 +152,9 @@ func (r *round) repair(c *Cluster, p part, step *Step) {
 	step.Due, step.Begins = due, Repair
 }
 
-// ownGates are the gates whose inputs differ between the members at a site. A ReturnToGood or a Repair evaluates them
-// for each member separately, so that one blocked member does not keep another member on a rejected revision.
+// ownGates are those gates (the functions in gates.go that make a change wait) whose inputs differ between the members
+// at a site. A ReturnToGood or a Repair evaluates them for each member separately, so that one blocked member does not
+// keep another member on a rejected revision.
 var ownGates = []gate{unverified, planned, offline, restoring}
 
 func (r *round) ownHold(c *Cluster, p part, change Change) Hold {

@@ -6,15 +6,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file implements rule R15 of DESIGN.md. A site that was already sick is excused: its failures do not count
-// against the update (the newest revision). It gets the update only after the update has passed at a healthy peer.
+// This file implements rule R15 of DESIGN.md. A site is sick if its class was already down, or failed its check, before
+// the update (the newest revision). Such a site is excused: its failures do not count against the update. It gets the
+// update only after the update has passed at a healthy site, called a healthy peer.
 
-// isHealthyPeer reports whether a cluster can test the update for the sick sites, or has done so. It must be healthy,
-// must have run the class before, and must be neither blocked nor behind. An offline or frozen cluster counts as
-// behind.
+// isHealthyPeer reports whether a cluster can test the update for the sick sites, or has done so. The cluster must be
+// healthy, must have run the class before, and must be neither blocked by the update's plan nor left behind by the
+// rollout. A cluster is left behind if it is offline, or if its maintenance window never opens.
 func isHealthyPeer(c *Cluster) bool { return !c.excused && !c.NeverRanHere && !c.behind() && !c.held() }
 
-// changedMembers returns the keys of the members that the update changes in a cluster. Outside a group, the key is "".
+// changedMembers returns the keys of the members that the update changes in a cluster. Members are the deployments of a
+// group, which share one rollout. For a deployment that is in no group, the key is "".
 func (c *Cluster) changedMembers() (keys []string) {
 	if c.parts == nil && !c.SameAsGood {
 		return []string{""}

@@ -20,7 +20,8 @@ func (h History) Find(number uint64) *model.Revision {
 	return nil
 }
 
-// restores returns the number of the good revision that a rollback to r restored, or 0 if r is no such rollback.
+// restores returns the number of the revision to which r rolls back. It returns 0 if r is no rollback, or if its target
+// had never become good by passing its rollout.
 func (h History) restores(r *model.Revision) uint64 {
 	number := r.ReturnTarget()
 	if number == 0 || cmp.Or(h.Find(number), r).GoodSince == nil { // the target may no longer be stored
@@ -59,8 +60,9 @@ func (h History) Rejects(number uint64) bool {
 	return rejected
 }
 
-// lastWordOn returns the newest revision that says whether the content of another one is rejected, or 0. A rollback
-// speaks for the numbers between its target and itself, because release 0.10 marked none of them.
+// lastWordOn reports whether the content of the revision with the given number is rejected. witness is the newest
+// revision that decides this, or 0 if none does. A rollback counts as rejecting all revisions between its target and
+// itself, because release 0.10 stored such revisions without marking them as rejected.
 func (h History) lastWordOn(number uint64) (witness uint64, rejected bool) {
 	own := h.Find(number)
 	undoneAfter := ^uint64(0) // the oldest target of the rollbacks so far
@@ -91,8 +93,8 @@ const keptNewest, keptGood = 10, 5
 func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint64) {
 	kept := map[uint64]bool{0: true}
 	var keep func(number uint64)
-	// keep also keeps the revisions on which the meaning of this one depends: its rollback target, and the revision
-	// that says whether it is rejected.
+	// keep marks a revision as kept, together with the revisions that are needed to interpret it: its rollback target,
+	// and the revision that decides whether it is rejected.
 	keep = func(number uint64) {
 		if kept[number] {
 			return

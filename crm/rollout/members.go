@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A revision of a group is stored as one revision of each member, called that member's part. All parts have the same
-// number, the same good or rejected status, and the same model.GroupRevision, so each member's history gives the same
-// answers. This file maintains that invariant.
+// The deployments of a group (its members) share one rollout. A revision of a group is stored as one revision of each
+// member, called that member's part. All parts have the same number, the same good or rejected status, and the same
+// model.GroupRevision, so each member's history gives the same answers. This file maintains that invariant.
 
 // subjects are the members of a group, or one deployment that is in no group.
 type subjects []DeploymentInput
@@ -53,8 +53,9 @@ func (all subjects) areAligned() bool {
 	})
 }
 
-// align gives all members the same revision numbers. It adds a baseline revision if the members have just joined, and
-// placeholders for the revisions from before a member joined.
+// align gives all members the same revision numbers. If the members have just joined the group, it adds a first common
+// revision that changes no unit (see Baseline). It also adds placeholders for the group's revisions from before a
+// member joined.
 func (all subjects) align() {
 	if all[0].Deployment.Group() == "" {
 		if h := all[0].History; slices.ContainsFunc(h, isWithdrawn) { // it has left a group
@@ -125,8 +126,8 @@ func withdrawnRevision(d *model.Deployment, number uint64) model.Revision {
 	return model.Revision{Revision: number, DeploymentKey: d.Key, Generation: d.Generation, Withdrawn: true, Deployment: document}
 }
 
-// revisionsAt returns each member's revision with the given number. If an operator has lifted the windows for one
-// member, they are lifted for all members.
+// revisionsAt returns each member's revision with the given number. If an operator has let one member's revision ignore
+// the clusters' maintenance windows, that is set in all returned revisions.
 func (all subjects) revisionsAt(number uint64) []model.Revision {
 	lifts := all.any(func(s *DeploymentInput) bool { return s.History.Find(number).LiftsWindows })
 	parts := make([]model.Revision, len(all))
@@ -183,8 +184,9 @@ func (all subjects) shareGroupState(found Group) {
 	}
 }
 
-// restoreAll sets the document that a rollback stores for a member, even if the update has not changed that member.
-// Otherwise the member would keep following its package, while the rollback pins the classes of the other members.
+// restoreAll sets the document that a rollback of the group would store for a member, even if the newest revision has
+// not changed that member. A rollback pins each member's class to its old version. Without the document, this member
+// would keep following its package, while the other members are pinned.
 func (s *DeploymentInput) restoreAll(found *Situation) {
 	if found.Withdrawn && !found.Good.Withdrawn {
 		found.Policy.Fallback = FallbackRestore

@@ -23,7 +23,7 @@ type part struct {
 	// isLost means that the member has no unit here for any other reason.
 	isAwaited, isLost bool
 	// hasUpdate means that the member needs no change to be at the update (the newest revision). hasGood means that it
-	// needs no change to be at the good revision.
+	// needs no change to be at the good revision (the newest one that has passed).
 	hasUpdate, hasGood bool
 	// backsUp means that the member is to be backed up now. askForBackups sets it.
 	backsUp bool
@@ -39,8 +39,8 @@ func (p part) named(h Hold) Hold {
 	return h
 }
 
-// checkAt returns the member's check, or nil. That is the update's check if the site is in a wave, and otherwise the
-// good revision's check.
+// checkAt returns the member's check (a method call that must succeed), or nil. That is the update's check if the site
+// is in the current wave, the set of sites where the update is being tested. Otherwise it is the good revision's check.
 func (p part) checkAt(inWave bool) *model.RolloutCheck {
 	if inWave {
 		return p.of.Policy.Check
@@ -101,8 +101,8 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 	return c
 }
 
-// mergeHealth merges one member's health into the site's. The site is sick if any member has trouble, and its revision
-// is suspected if that of any member is.
+// mergeHealth merges one member's health into the site's. The site has trouble if any member has. Likewise, the site's
+// revision is suspected of causing the trouble if any member's revision is.
 func (c *Cluster) mergeHealth(p part) {
 	c.PriorSickness, c.RevisionSuspected = cmp.Or(c.PriorSickness, p.PriorSickness), c.RevisionSuspected || p.RevisionSuspected
 	if c.Trouble == "" && p.Trouble != "" {
@@ -124,7 +124,8 @@ func (c *Cluster) mergeAttempt(p part) {
 	}
 }
 
-// merge merges one member's preparation into the site's. The site waits for the modules of all members that change.
+// merge merges one member's preparation for a change into the site's. The site waits for the download of the
+// WebAssembly modules of all members that change.
 func (t *Preparation) merge(p part) {
 	t.Begun, t.Elapsed = t.Begun || p.Preparation.Begun, max(t.Elapsed, p.Preparation.Elapsed)
 	add := func(site *ModuleDownload, own ModuleDownload, isNeeded bool) {
@@ -242,9 +243,9 @@ func (c *Cluster) only(is func(part) bool) []part {
 	return slices.DeleteFunc(slices.Clone(c.parts), func(p part) bool { return !is(p) })
 }
 
-// mergeServing sets the site's Serves and Down from the units that a release would change, so that the fix for one
-// member that is down waits for no window. A site that has the update serves only if all units that the update affects
-// serve; otherwise it counts against max_unavailable.
+// mergeServing sets the site's Serves and Down from only those units that a release would change. So if one member is
+// down, a release that fixes only that member need not wait for the site's maintenance window. A site that has the
+// update serves only if all units that the update affects serve; otherwise it counts against max_unavailable.
 func (c *Cluster) mergeServing() {
 	c.Down = true
 	for _, p := range c.only(func(p part) bool { return !p.hasUpdate && (p.Has != HasNone || p.Down) }) {

@@ -13,11 +13,11 @@ import (
 type RestoreStage uint8
 
 const (
-	// RestoreBlocksReleases means that releases and catch-ups wait. A rollback to the good revision cancels the restore
-	// instead.
+	// RestoreBlocksReleases means that changes to a newer revision (releases and catch-ups) wait. A rollback does not
+	// wait, but cancels the restore.
 	RestoreBlocksReleases RestoreStage = iota + 1
-	// RestoreBlocksRollbacks means that a rollback to the good revision waits too. While the restore switches claims, a
-	// new unit could start on one claim while the old unit serves from the other.
+	// RestoreBlocksRollbacks means that a rollback waits too. At this stage the restore switches the data grid to
+	// another PersistentVolumeClaim, and a new unit could start on one claim while the old unit serves from the other.
 	RestoreBlocksRollbacks
 )
 
@@ -25,9 +25,11 @@ const (
 type Backup struct {
 	// Begun means that an attempt is running, or that it has ended and its result is still needed.
 	Begun bool
-	// BeforeRevision is the upcoming revision for which the backup was just made, or 0.
+	// BeforeRevision is set if a backup has just been made. It is the number of the revision that the cluster is about
+	// to get, and otherwise 0.
 	BeforeRevision uint64
-	// Slow means that an attempt took so long that it is out of date, and serves only as the base for another attempt.
+	// Slow means that an attempt took so long that its backup is already out of date. That backup serves only as the
+	// base for another attempt.
 	Slow bool
 	// Failures counts the attempts that have failed in a row, and Failure is why the last one did.
 	Failures int
@@ -35,7 +37,8 @@ type Backup struct {
 }
 
 // maxBackupFailures is the number of failed backups after which a cluster that does not serve changes without a backup.
-// So many attempts take longer than the restart of a data grid.
+// That many attempts take longer than the restart of a data grid, so a mere restart does not cause the backup to be
+// skipped.
 const maxBackupFailures = 5
 
 var backupHold = Hold{model.CauseBackup, "its objects are being backed up first", UntilFactsChange}
@@ -66,8 +69,8 @@ func (p *Policy) lacksBackup(c *Cluster, change Change) bool {
 	return p.anyBackup(c, change, func(b Backup) bool { return b.BeforeRevision != p.coming(change) })
 }
 
-// anyBackup reports whether a predicate is true for some backup that a change waits for. In a group, each member at the
-// site has its own backup.
+// anyBackup reports whether a predicate is true for some backup that a change waits for. In a group of deployments that
+// share one rollout, each deployment (member) at the site has its own backup.
 func (p *Policy) anyBackup(c *Cluster, change Change, is func(Backup) bool) bool {
 	if c.parts == nil {
 		return p.backsUp(c, change) && is(c.Backup)
@@ -99,8 +102,9 @@ func (p *Policy) backsUp(c *Cluster, change Change) bool {
 
 func hasFailedBackup(c *Cluster) bool { return c.backupHasFailed }
 
-// backupFailed blocks a cluster whose backup has failed, until another attempt succeeds. This gate comes before the
-// gate for waves, so that the cluster does not use up a place in a wave.
+// backupFailed blocks a cluster whose backup has failed, until another attempt succeeds. This gate comes before
+// previousWave, which limits how many clusters change together, so that the blocked cluster does not count against that
+// limit.
 func backupFailed(r *round, c *Cluster, change Change) Hold {
 	if !c.backupHasFailed || !r.needsBackup(c, change) {
 		return Hold{}
@@ -108,8 +112,9 @@ func backupFailed(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseBackupFailed, "its backup before the change failed, and will be repeated: " + c.Backup.Failure, UntilFactsChange}
 }
 
-// askForBackups records in a step that the backups for its change are to be made now. If the backup of one member has
-// failed or is slow, the other members' backups are postponed, because they would be out of date when it ends.
+// askForBackups records in a step that the backups before the given change are to be made now. If the backup of one
+// member has failed or is slow, the other members' backups are postponed, because they would be out of date by the time
+// that member's backup succeeds.
 func (p *Policy) askForBackups(c *Cluster, step *Step, change Change) {
 	if !p.needsBackup(c, change) {
 		return

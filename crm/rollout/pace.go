@@ -2,7 +2,8 @@ package rollout
 
 import "time"
 
-// pace holds the figures that limit how many clusters change together.
+// pace holds the figures that limit how many clusters change together. A set of clusters that change together is a
+// wave.
 type pace struct {
 	// allAtOnce means that releases need no waves.
 	allAtOnce bool
@@ -13,11 +14,13 @@ type pace struct {
 	isUnprepared [CatchUp + 1]bool
 	// down counts the clusters without a running unit, and maxDown is the limit from max_unavailable.
 	down, maxDown int
-	// left is how much longer the changes to the good revision that are in progress may delay the next such changes.
+	// left is how much longer the next wave of changes to the good revision (the newest one that has passed) may have
+	// to wait for such changes that are in progress.
 	left time.Duration
 	// awaitsCheck means that the check has yet to succeed in some cluster that runs the update (the newest revision).
 	awaitsCheck bool
-	// catchUpFails means that the catch-up of some cluster with a window is failing. catchUpFailsCheck means that some
+	// These fields concern catch-ups, which give the good revision to a cluster that runs an older one. catchUpFails
+	// means that the catch-up of some cluster with a maintenance window is failing. catchUpFailsCheck means that some
 	// cluster has caught up and fails the good revision's check.
 	catchUpFails, catchUpFailsCheck bool
 }
@@ -68,8 +71,8 @@ func (r *round) getsGood(c *Cluster) bool {
 	return hasGood && (starts || isChecked) && c.Revision == r.Good
 }
 
-// catchesUpInWaves reports whether a change is a catch-up that must wait for its wave. A cluster without a window that
-// was offline catches up at once, because it may soon be offline again.
+// catchesUpInWaves reports whether a change is a catch-up that must wait for its wave. If a cluster was left behind
+// while it was offline, and has no maintenance window, it catches up at once, because it may soon be offline again.
 func (r *round) catchesUpInWaves(c *Cluster, change Change) bool {
 	return change == CatchUp && (!r.wasBehind[c.Name] || c.Window != nil)
 }

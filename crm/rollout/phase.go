@@ -103,14 +103,16 @@ func (r *round) remainingVerdict() verdict {
 	return progressing(model.RolloutChanging, waitsFor(r.members.where((*Cluster).waits), r.UnknownTargets))
 }
 
-// isAwaitedCanary reports whether a canary answers, and has yet to get the update in its wave or its window.
+// isAwaitedCanary reports whether a cluster is a canary that answers, and that is still to get the update (the newest
+// revision) once its turn comes or its maintenance window opens.
 func (r *round) isAwaitedCanary(c *Cluster) bool {
 	isLeftOut := c.frozen() || c.awaitsHealthyPeer || r.isSetBack(c)
 	return c.Canary && c.online() && c.Has != HasUpdate && !isLeftOut
 }
 
-// firstWait returns the first Hold that satisfies a predicate and keeps the update from a cluster, together with all
-// clusters that have the same Hold. It ignores optional sites, and also offline clusters once the rollout is complete.
+// firstWait returns the first Hold (a reason to wait) that satisfies a predicate and keeps the update from a cluster,
+// together with all clusters that have the same Hold. It ignores the sites whose results do not count for the rollout
+// (r.optional), and also offline clusters once the rollout is complete.
 func (r *round) firstWait(is func(Hold) bool) (first HeldClusters) {
 	for i, c := range r.all {
 		switch wait := r.steps[i].UpdateHold; {
@@ -173,7 +175,8 @@ func (r *round) askForApproval() verdict {
 
 func (r *round) total() int { return len(r.all) + len(r.UnknownTargets) }
 
-// behind returns the clusters that lack the update because they are skipped or set aside, or are or were offline.
+// behind returns the clusters that the rollout goes on without: those that it skips, those that were failing before the
+// update and still are (setAside), and those that are or were offline.
 func (r *round) behind() fleet {
 	if r.open {
 		return r.all.where(func(c *Cluster) bool { return c.setAside || c.behind() && !r.optional[c] })

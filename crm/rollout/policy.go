@@ -17,12 +17,13 @@ type Policy struct {
 	RollsBack bool
 	// BacksUpFirst means that a cluster is backed up just before a release or a catch-up changes it.
 	BacksUpFirst bool
-	// RunsPreCheck means that, just before a cluster changes, the check of the revision that it runs is called, to find
-	// out whether the cluster is already sick.
+	// RunsPreCheck means that, just before a cluster changes, the check (the method in rollout.check) of its current
+	// revision is called. That shows whether the cluster is sick, that is, already failing before the change.
 	RunsPreCheck bool
 	// AllOrNone means that failures at sick clusters count too, because the user wants no partial rollout.
 	AllOrNone bool
-	// UntriedMembers are the keys of the group's members whose content has not passed at any site.
+	// UntriedMembers is set only in a group of deployments (its members) that share one rollout. It has the keys of the
+	// members whose content has not passed at any site.
 	UntriedMembers []string
 	// OneSiteFirst means that one site must pass before all others change together.
 	OneSiteFirst bool
@@ -34,7 +35,8 @@ type Policy struct {
 	ConflictHold Hold
 }
 
-// Update describes the newest revision, and how it relates to the good one.
+// Update describes the newest revision, and how it relates to the good revision, which is the newest one that has
+// passed its rollout.
 type Update struct {
 	// Generation and Revision identify the rollout. Name is the revision's display name.
 	Generation, Revision uint64
@@ -46,7 +48,8 @@ type Update struct {
 	Rollback bool
 	// Unapproved means that only canaries may get the update.
 	Unapproved bool
-	// LiftsWindows means that an operator lets the update ignore the clusters' windows. Frozen clusters still wait.
+	// LiftsWindows means that an operator lets the update ignore the clusters' maintenance windows. Frozen clusters,
+	// whose window never opens, still wait.
 	LiftsWindows bool
 	// Good is the number of the good revision, or 0 if there is none. GoodOrigin is the number under which its
 	// content was released, which is lower after a rollback.
@@ -57,7 +60,7 @@ type Update struct {
 	GoodCheck         *model.RolloutCheck
 	// Fallback says what happens if the update is given up.
 	Fallback Fallback
-	// Hindrance explains FallbackHindered.
+	// Hindrance says why the good revision can't be restored, if Fallback is FallbackHindered.
 	Hindrance string
 	// UnknownTargets lists the deployment's targets that are not registered.
 	UnknownTargets []string
@@ -77,8 +80,8 @@ const (
 	FallbackSame
 	// FallbackRestore means that the good revision is written into the deployment's document.
 	FallbackRestore
-	// FallbackHindered means that the good revision can't be written. The rollout fails, and the clusters
-	// return all the same.
+	// FallbackHindered means that the good revision can't be written into the deployment's document. The rollout then
+	// ends as Failed, but the clusters still go back to the good revision.
 	FallbackHindered
 )
 
@@ -113,20 +116,21 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 		}
 	}
 	if update.Rollback {
-		// A rollback has no soak, canary or check, and continues after failures: one broken cluster must not keep the
-		// other clusters on the rejected revision.
+		// A rollback has no soak time (see tests), canary or check, and continues after failures: one broken cluster
+		// must not keep the other clusters on the rejected revision.
 		p.Soak, p.Canary, p.Check, p.OnFailure = nil, nil, nil, model.OnFailureContinue
 	}
 	return p
 }
 
-// parallel reports whether the size of a wave has no limit.
+// parallel reports whether there is no limit to the size of a wave, which is a set of clusters that change together.
 func (p *Policy) parallel() bool { return p.Strategy == model.RolloutParallel }
 
 // continues reports whether the rollout goes on without the clusters in which it fails.
 func (p *Policy) continues() bool { return p.OnFailure == model.OnFailureContinue }
 
-// tests reports whether a wave must pass a soak time or a check, in addition to running.
+// tests reports whether it is not enough that the units of a wave start. They must also keep running for a soak time,
+// or pass a check.
 func (p *Policy) tests() bool { return p.Check != nil || p.Soak.Value() > 0 }
 
 // Clock holds the time inputs of a decision.

@@ -8,9 +8,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A cluster is prepared just before it changes. It first downloads the WebAssembly modules of all members. Then it is
-// backed up, and the check of its current revision is called (the pre-check). Its wave waits for the preparation until
-// the progress deadline, and then goes on without the cluster.
+// A cluster is prepared just before it changes. It first downloads the WebAssembly modules that its new units need.
+// Then it is backed up, and the check of its current revision is called (the pre-check). The cluster's wave (the
+// clusters that change together with it) waits for the preparation until the progress deadline, and then goes on
+// without the cluster.
 
 // Preparation is the state of a cluster's preparation for a change.
 type Preparation struct {
@@ -37,11 +38,12 @@ type ModuleDownload struct {
 
 var preparingHold = Hold{model.CausePreparing, "it is about to change", UntilItsTurn}
 
-// isPreparation reports whether the cluster waits only for a preparation. All other gates have then allowed the change,
-// and the cluster has its place in the wave.
+// isPreparation reports whether a cluster with this Hold waits only for a preparation. All other gates (see gates.go)
+// have then allowed the change, and the cluster already counts toward the size of the wave.
 func (h Hold) isPreparation() bool { return h.isLastStep() || h.Cause == model.CauseModules }
 
-// isLastStep reports whether the cluster is about to change, so that no other change should begin there first.
+// isLastStep reports whether a cluster with this Hold is about to change, so that no other change should begin there
+// first.
 func (h Hold) isLastStep() bool { return h == preparingHold || h == backupHold }
 
 // download returns the module download that a change waits for. ReturnToGood and Repair wait for no download.
@@ -77,8 +79,9 @@ func (p *Policy) isSlow(c *Cluster, change Change) bool {
 	return c.Preparation.isLate && (c.download(change).Incomplete || p.lacksBackup(c, change))
 }
 
-// readPreparations marks the clusters as skipped whose backup has failed, or whose preparation has missed the deadline.
-// A cluster stays late when its window closes; otherwise it would delay its wave night after night.
+// readPreparations marks a cluster as skipped if its backup has failed, or if its preparation has missed the deadline.
+// A late cluster still counts as late after its maintenance window has closed; otherwise it would delay its wave again
+// in each window.
 func (r *round) readPreparations() {
 	for _, c := range r.all {
 		wasLate := r.previous.Revision == r.Revision && slices.Contains(r.previous.UnpreparedClusters(), c.Name)
@@ -129,8 +132,9 @@ func (r *round) goesInWaves(c *Cluster, change Change) bool {
 func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	repeats := hold.Cause == model.CauseBackupFailed && !c.closed
 	mayChange := !c.closed || change == ReturnToGood
-	// When a late cluster becomes ready, clusters that have passed may be checked again first (see reopensWave). The
-	// late cluster keeps its backup during that wait, or it would never be ready.
+	// When a late cluster is finally prepared, it may have to wait while clusters that have passed are checked again
+	// (see reopensWave). The late cluster keeps its backup during that wait. Otherwise it would need a new backup, and
+	// would never be ready.
 	awaitsRecheck := c.Preparation.isLate && hold.Cause == model.CauseWave && r.wave.soaked && !r.wave.passed
 	keepsItsTurn := c.Preparation.Begun && (r.completes || awaitsRecheck)
 	goesOn := hold.Cause == model.CauseUnprepared && mayChange || keepsItsTurn

@@ -9,14 +9,15 @@ import (
 
 // Forecast predicts the rest of a rollout, assuming that nothing fails.
 type Forecast struct {
-	// Waves are the waves that have yet to start.
+	// Waves are the waves (sets of clusters that change together) that have yet to start.
 	Waves []model.Wave
 	// Held names the clusters that are in no wave, with the reason why they wait.
 	Held []HeldClusters
 }
 
 // Preview predicts the remaining waves. It repeats Decide as if each unit ran and passed, and as if a user resumed and
-// approved the rollout. When nothing else can happen, its simulated clock jumps to the next window.
+// approved the rollout. When nothing else can happen, its simulated clock jumps to the next opening of a cluster's
+// maintenance window.
 func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Forecast {
 	policy.Paused, policy.BacksUpFirst, policy.RunsPreCheck, clock.StalledFor, clusters = false, false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
@@ -30,8 +31,8 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}
 	}
 	var forecast Forecast
-	// Stop after this much simulated time without a change, because another gate may block a cluster in each of its
-	// windows.
+	// Stop after this much simulated time without a change. Otherwise the loop might never end, because something else
+	// may block a cluster each time its window opens.
 	const patience = 16 * 24 * time.Hour
 	for lastChange := clock.Now; ; {
 		r := assess(policy, previous, clusters, clock)
@@ -71,14 +72,14 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 }
 
 // carryOut simulates the success of all changes that are in progress or begin now. It returns the clusters that begin
-// to get the update, and whether any cluster has changed.
+// to get the update (the newest revision), and whether any cluster has changed.
 func (r *round) carryOut() (wave model.Wave, changed bool) {
 	for _, i := range r.order {
 		c, step := r.all[i], r.steps[i]
 		isUnderWay := step.Due != DueNeither && (step.Begins != 0 || c.State != Running || c.InWave)
 		goodDiffers := !r.Passed && !c.Unchanged
-		// A soak or a check takes longer than the start of a unit, so the clusters that wait for the good revision get
-		// it before the next wave.
+		// Testing a wave, by letting it run for a soak time or by a check, takes longer than the start of a unit. So
+		// the clusters that wait for the good revision (the newest one that has passed) get it before the next wave.
 		getsGood := isUnderWay && step.Due == DueGood || r.tests() && step.GoodHold.Cause == model.CauseWave
 		switch {
 		case c.offline():

@@ -20,7 +20,8 @@ func (r *round) wasFor(phase model.RolloutPhase, reason model.RolloutReason) boo
 }
 
 // wasComplete reports whether the update has already been rolled out. A change of the rollout settings does not reopen
-// the rollout. Neither does a wait for verification or for objects, if no cluster is left to change.
+// the rollout. If no cluster is left to change, the update also counts as rolled out while the status shows a wait for
+// units to be compared with their records, or a wait because objects would be lost.
 func (r *round) wasComplete() bool {
 	if !r.Passed || r.Rollback || r.previous.Revision != r.Revision {
 		return false
@@ -53,7 +54,8 @@ func (r *round) findMembers() {
 	if !r.all.any(func(c *Cluster) bool { return c.NeverRanHere || c.setAside }) {
 		return
 	}
-	// The first revision needs all sites that answer, or it would be complete as soon as one runs it.
+	// For the first revision, all sites that answer must count. Otherwise its rollout would be complete as soon as one
+	// site runs it.
 	othersProve := r.Good != 0 && r.all.any(func(c *Cluster) bool { return !c.NeverRanHere && c.online() })
 	overdue := r.all.any((*Cluster).runsUpdate) && (r.was(model.RolloutFailed) || r.stalled(model.RolloutChanging) >= r.Deadline)
 	othersMayRun := r.all.any(mayRun)
@@ -66,7 +68,8 @@ func (r *round) findMembers() {
 	r.members = r.all.where(func(c *Cluster) bool { return !r.optional[c] })
 }
 
-// mayBeOptional reports whether a site has nothing to protect, so that its failure says little about the update.
+// mayBeOptional reports whether a site may be left out of the rollout's result. That is so if the site is no canary and
+// has never run the deployment: it has nothing to lose, and its failure says little about the update.
 func (r *round) mayBeOptional(c *Cluster) bool { return c.NeverRanHere && !r.isCanary(c) }
 
 // mayRun reports whether nothing is known to keep a cluster from running the update.
@@ -78,8 +81,9 @@ func mayRun(c *Cluster) bool {
 // isCanary reports whether a cluster must pass before a user can approve the update.
 func (r *round) isCanary(c *Cluster) bool { return c.Canary && r.Unapproved }
 
-// findsApprovalNeeded reports whether the update needs an approval: it does from the moment at which it would
-// reach more than its canaries, whichever clusters leave afterwards.
+// findsApprovalNeeded reports whether the update needs a user's approval. An unapproved update needs one as soon as
+// some selected cluster that is no canary lacks it. The need then remains, even if that cluster is no longer selected
+// later.
 func (r *round) findsApprovalNeeded() bool {
 	before := r.previous.Revision == r.Revision && (r.previous.Unapproved || r.previous.Reason.NeedsApproval())
 	return r.Unapproved && (before || r.all.any(func(c *Cluster) bool { return !c.Canary && c.Has != HasUpdate }))
@@ -105,7 +109,7 @@ func (r *round) hasPassed() bool {
 	return !r.ranNowhere() && r.wave.done && !r.failure.isOfModule
 }
 
-// ranNowhere reports whether all clusters that could have tried the update are behind.
+// ranNowhere reports whether the rollout has left behind all clusters that could have tried the update.
 func (r *round) ranNowhere() bool {
 	if r.Passed {
 		return len(r.absence.behind) == len(r.members) && r.members.any(func(c *Cluster) bool { return !c.skipped })
@@ -123,8 +127,8 @@ type absence struct {
 	// mayLose is like excused, but does not count the clusters whose preparation is late, because they must not make a
 	// rollout fail.
 	mayLose bool
-	// lost lists the clusters that went offline in the middle of their wave, even if they are back. suspicious means
-	// that this list has just grown and has more than one entry, so the update may be the cause.
+	// lost lists the clusters that went offline while the update was being started or tested there, even if they are
+	// back. suspicious means that this list has just grown and has more than one entry, so the update may be the cause.
 	lost       []string
 	suspicious bool
 }

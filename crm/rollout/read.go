@@ -13,11 +13,11 @@ import (
 // DeploymentInput is the input of Read: a deployment with everything that its rollout depends on.
 type DeploymentInput struct {
 	Deployment *model.Deployment
-	// Package may be nil. Its classes complete the revisions that were stored without their class.
+	// Package may be nil. If a revision was stored without its class, the class is taken from Package.
 	Package *model.Package
 	History History
-	// Plan is the plan of the update (the newest revision), as plan.MatchRecorded has completed it, or nil if there is no plan.
-	// Places is the placement that will be recorded.
+	// Plan is the plan of the update (the newest revision), after plan.MatchRecorded has matched it with the recorded
+	// units, or nil if there is no plan. Places is the placement that will be recorded.
 	Plan   *plan.Plan
 	Places []model.PlacedCluster
 	// PlanGood plans an earlier revision for the same placement, and completes the result with plan.MatchRecorded.
@@ -57,8 +57,8 @@ type Situation struct {
 	Previous *model.RolloutStatus
 	Policy   Policy
 	Clusters []Cluster
-	// History holds the revisions from before this decision. For a member of a group, it has an entry for each revision
-	// of the group.
+	// History holds the revisions from before this decision. If the deployment is a member of a group (deployments that
+	// share one rollout), History has an entry for each revision of the group.
 	History History
 	// Withdrawn means that the group's newest revision does not include this deployment. Clusters is then empty.
 	Withdrawn bool
@@ -70,8 +70,8 @@ type Situation struct {
 	// Amended are the earlier revisions that the update rejects, or whose good status it removes. They have yet to be
 	// stored.
 	Amended []model.Revision
-	// Good is the good revision, or nil. GoodPlan is its plan, or nil if it cannot be planned for the current
-	// placement. If the update is the good revision, GoodPlan is DeploymentInput.Plan.
+	// Good is the good revision (the newest one that has passed), or nil. GoodPlan is its plan, or nil if it cannot be
+	// planned for the current placement. If the update is the good revision, GoodPlan is DeploymentInput.Plan.
 	Good     *model.Revision
 	GoodPlan *plan.Plan
 	// RollbackDocument is the deployment document that a rollback would store. It is set with FallbackRestore.
@@ -134,9 +134,9 @@ func (s *DeploymentInput) read(newest model.Revision, asksReturn bool, all subje
 	return found
 }
 
-// CheckOf returns the check for the units of a revision, or nil. It uses the revision's own check, because the method
-// in the current document may not exist in that revision's class. If the user has removed the check from the document,
-// no revision is checked.
+// CheckOf returns the check (a method call that must succeed) for the units of revision r, or nil. It uses the
+// revision's own check, because the method that the current document d names may not exist in that revision's class. If
+// the user has removed the check from d, no revision is checked.
 func CheckOf(r *model.Revision, d *model.Deployment) *model.RolloutCheck {
 	check := r.Deployment.Check()
 	if d.Check() == nil || check == nil || !slices.Contains(r.Bindings, check.Method) {
@@ -192,8 +192,8 @@ func (s *DeploymentInput) describe(update *Update, found *Situation) {
 	}
 }
 
-// hasReturned reports whether the rollback that created a revision has completed. A restore of the control plane does
-// not reopen that rollback.
+// hasReturned reports whether the rollback that created a revision has completed. After the control plane is restored
+// from a backup, the status shows CauseUnverified instead of Complete, and the rollback still counts as completed.
 func hasReturned(status *model.RolloutStatus, revision uint64) bool {
 	if status == nil || status.Revision != revision || status.Return {
 		return false

@@ -9,9 +9,9 @@ import (
 
 // This file compares the documents and the units of a deployment with its revisions.
 
-// contentOf classifies a unit that matches neither the newest revision's plan nor the good revision's plan. The
-// revision number cannot tell more than rejected or older, because a unit keeps its number through the revisions that
-// leave it unchanged.
+// contentOf classifies a unit that matches neither the plan of the newest revision nor that of the good revision (the
+// newest one that has passed). The unit's revision number shows only whether the unit is rejected or older than the
+// good revision, because a unit keeps its number through the revisions that leave it unchanged.
 func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Content {
 	switch own := h.Find(record.Revision); {
 	case good == nil, record.Revision == 0, record.Content() == plan.UnknownContent:
@@ -24,15 +24,16 @@ func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Conte
 	return HasOlder
 }
 
-// updates returns the revision that each member's plan belongs to. That is the newest stored revision, or a new one
-// whose author and time are not set yet. asksReturn means that the documents are a rollback to a good revision.
+// updates returns, for each deployment (member) of a group, the revision that its plan belongs to. That is the newest
+// stored revision, or a new one whose author and time are not set yet. asksReturn means that the members' documents are
+// a rollback to a good revision.
 func (all subjects) updates() (updates []model.Revision, asksReturn bool) {
 	number, pin := all.newest(), all[0].Deployment.PinnedTo()
 	isNew := !all.areAligned() || all.any((*DeploymentInput).differs)
 	asksReturn = !all.any(func(s *DeploymentInput) bool { return s.Deployment.PinnedTo() != pin || !s.asksReturn(isNew) })
 	if newest := all[0].History.Find(number); asksReturn && !isNew && pin != number && pin != newest.ReturnTarget() {
-		// The user applied the old content again before running undo. Applying it rejected no revision, so the undo
-		// needs a revision of its own.
+		// The user has applied the old content again, and has then requested a rollback to it. Applying the content
+		// marked no revision as rejected, so the rollback needs a revision of its own.
 		isNew = all.any((*DeploymentInput).isUnread)
 	}
 	if !isNew {
@@ -109,8 +110,8 @@ func (s *DeploymentInput) asksReturn(isNew bool) bool {
 }
 
 // DocumentForRevision returns a deployment as a revision stores it: with all that its plan took from the package, and
-// without the fields that the control plane writes. The result is never paused, because a rollback to it should take
-// effect.
+// without the fields that the control plane writes. The result is never paused, so that a later rollback to this
+// revision takes effect.
 func DocumentForRevision(d model.Deployment, p *plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM, d.EnvOverrides = p.Functions, p.Grid, p.Overrides

@@ -10,8 +10,9 @@ import (
 )
 
 // A setback happens when a site still serves its old version, but cannot pull an image or lacks capacity for the new
-// pods. At the progress deadline, the site loses its place in the wave, and its change is reverted for all members of
-// the group. Otherwise the kubelet could finish the change at any time of the day.
+// pods. At the progress deadline, the site is taken out of its wave (the clusters that change together), and its change
+// is reverted. In a group of deployments that share one rollout, the change is reverted for all of them (the members).
+// Otherwise the kubelet could finish the change at any time of the day, even outside the site's maintenance window.
 
 // setbackPause is how long a site waits after a setback before it tries again. A site with a nightly window thus makes
 // one attempt each night.
@@ -141,7 +142,7 @@ func (r *round) setBackObstructed() bool {
 }
 
 // maySpare reports whether the rollout may go on without the obstructed clusters of its wave. If it may not, these
-// clusters make the rollout fail, because the name of an image may be wrong.
+// clusters make the rollout fail, because the fault may be in the revision, such as a wrong image name.
 func (r *round) maySpare(wave fleet) bool {
 	judges := r.all.where(func(c *Cluster) bool { return isHealthyPeer(c) && c.StartObstacle == "" })
 	if r.all.any(r.isSetBack) {

@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file implements rule R14 of DESIGN.md: if a site was already sick on a good revision, its failures do not count
-// against the update (the newest revision). Such a site is called excused.
+// This file implements rule R14 of DESIGN.md. A site is sick if its unit is down or fails its check (a method call that
+// must succeed). If a site was already sick on a good revision (one that has passed), its failures do not count against
+// the update (the newest revision). Such a site is called excused.
 
 // Health holds the facts that say whether a cluster is sick, and so whether a failure there says anything about a new
 // revision.
@@ -22,7 +23,8 @@ type Health struct {
 	// PriorSickness says how the cluster was sick before its last change, or is "". The unit records keep it as Excuse.
 	PriorSickness string
 	// ServingUnit is the record of the cluster's newest unit if that unit runs, or nil. ServingCheck is the check of
-	// that unit's revision, or nil. PreCheck holds the results of calling ServingCheck outside a wave.
+	// that unit's revision, or nil. PreCheck holds the results of the pre-check, which calls ServingCheck to learn
+	// whether the cluster is sick, not to test the update.
 	ServingUnit  *model.UnitStatus
 	ServingCheck *model.RolloutCheck
 	PreCheck     Check
@@ -127,8 +129,9 @@ func (c *Cluster) works() bool {
 	})
 }
 
-// excuseSick sets excused and setAside on the sick clusters. If no healthy cluster can test a changed member, none of
-// that member's sites is excused.
+// excuseSick sets excused and setAside on the sick clusters. In a group of deployments that share one rollout, some
+// healthy cluster must be able to test each deployment that the update changes. If there is none for a deployment, none
+// of that deployment's sites is excused.
 func (r *round) excuseSick() {
 	isLate := r.stalled(model.RolloutChanging) >= r.Deadline
 	wasAside := func(c *Cluster) bool { return r.wasBehind[c.Name] && r.previous.Revision == r.Revision }
@@ -167,8 +170,8 @@ func (c *Cluster) staysSick(wasAside, isLate bool) bool {
 }
 
 // recordExcuse sets the step's PriorSickness. The value is first recorded when the cluster is about to change. It is
-// kept until the cluster works, and at least until the end of that rollout, because a sick site often works for a
-// while.
+// kept until the cluster works, and at least until the end of the rollout that changes the cluster, because a sick site
+// often works for a while and then fails again.
 func (r *round) recordExcuse(c *Cluster, step *Step) {
 	isInRollout := step.Begins != 0 || r.open && !r.completes && c.Has == HasUpdate
 	if isKnown := c.PriorSickness != "" || c.PreCheck.problem() != ""; isInRollout || isKnown && !c.works() {

@@ -10,9 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// WithCurrentSites returns the target revision of a rollback with the site selection of the current document, now. It
-// changes the target only if both use placement.everywhere. With the target's old placement, the sites that were added
-// since would keep the rejected revision. cluster must return the zero value for an unknown name.
+// WithCurrentSites returns the target revision of a rollback, with its site selection replaced by that of the
+// deployment's current document (the parameter now). It changes the target only if both use placement.everywhere. With
+// the target's old placement, the sites that were added since would keep the rejected revision. The function cluster
+// must return the zero value for an unknown name.
 func (h History) WithCurrentSites(target model.Revision, now *model.Deployment, cluster func(name string) model.Cluster) model.Revision {
 	next := slices.IndexFunc(h, func(r model.Revision) bool { return r.Revision > target.Revision })
 	if next < 0 || target.Withdrawn {
@@ -41,9 +42,10 @@ func (h History) WithCurrentSites(target model.Revision, now *model.Deployment, 
 	return target
 }
 
-// Restore is model.Revision.Restore for a result of WithCurrentSites. If that result has kept the env_overrides of
-// added sites, the document records a digest of its overrides. Otherwise an override that a user adds later would count
-// as part of the rollback, and skip the waves, checks and approval.
+// Restore returns the document that a rollback to target stores, like model.Revision.Restore. target is a result of
+// WithCurrentSites. If it has kept the env_overrides of sites that were added later, the returned document records a
+// digest of its overrides. Without the digest, an override that a user adds afterwards would count as part of the
+// rollback, and would skip the staged rollout, its checks and its approval.
 func (h History) Restore(target model.Revision, d *model.Deployment) model.Deployment {
 	back := target.Restore(d)
 	if !target.Withdrawn && len(back.EnvOverrides) != len(h.Find(target.Revision).Deployment.EnvOverrides) {

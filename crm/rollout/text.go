@@ -29,7 +29,7 @@ func queuedText(changing fleet, unknown []string) string {
 	return strings.TrimPrefix(waitsFor(changing.where((*Cluster).asked), unknown)+"; "+text, "; ")
 }
 
-// behindText names the clusters that are behind, except those that waitsText already names.
+// behindText names the clusters that the rollout has left behind, except those that waitsText already names.
 func behindText(behind fleet) string {
 	behind = behind.where(func(c *Cluster) bool {
 		isNamed := c.backupHasFailed || c.Preparation.unprepared || c.excused
@@ -54,8 +54,9 @@ func (h HeldClusters) String() string {
 	return fmt.Sprintf("held in %s: %s", model.NameList(h.Clusters), h.Text)
 }
 
-// held returns the first few reportable reasons why clusters wait, leaving out those with the cause except. If the
-// members of a group run different revisions at a site, the reason why that site waits is always included.
+// held returns the first few reasons why clusters wait. It leaves out those that are not reportable (see
+// Hold.IsReportable), and those whose cause equals the parameter except. If the deployments of a group run different
+// revisions at a site, the reason why that site waits is always included.
 func (r *round) held(except model.RolloutCause) (all []HeldClusters) {
 	for i, step := range r.steps {
 		hold := step.Hold()
@@ -73,8 +74,8 @@ func (r *round) held(except model.RolloutCause) (all []HeldClusters) {
 	return all
 }
 
-// waitsText lists why clusters wait, for the status. It leaves out the cause that the message of said already
-// describes.
+// waitsText lists why clusters wait, for the status. It leaves out said.cause, because the status message already
+// describes that cause.
 func (r *round) waitsText(said verdict) string {
 	var texts []string
 	for _, held := range r.held(said.cause) {
@@ -84,7 +85,8 @@ func (r *round) waitsText(said verdict) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
-// soakText says which clusters have changed, which come next, and when.
+// soakText returns the status message for the soak time, in which the changed clusters must keep running before the
+// next ones change. It says which clusters have changed, which come next, and when.
 func (r *round) soakText() string {
 	text := "changed: " + r.all.where(func(c *Cluster) bool { return c.runsUpdate() && (c.Revision == r.Revision || c.InWave) }).String()
 	if r.wave.soakLeft > 0 {
@@ -150,7 +152,8 @@ func waitsForOffline(clusters fleet, when string) string {
 	return text
 }
 
-// why returns why the update's unit is not running, if known, and whether the text comes from the cluster.
+// why returns why the cluster's unit of the newest revision is not running, if known. quoted means that the text comes
+// from the cluster.
 func (c *Cluster) why() (text string, quoted bool) {
 	var unit model.UnitStatus
 	if c.Unit != nil && c.Has == HasUpdate {

@@ -6,9 +6,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A member of a group is tested only at the sites where it runs. If all those sites are behind, the group's revision
-// still becomes good, but the member's revision is marked Untried. If the member then fails at its first site, the
-// Untried revisions lose their good status. The rollout opens again, and on_failure applies.
+// The deployments of a group (its members) share one rollout, and a member is tested only at the sites where it runs.
+// If the rollout leaves all those sites behind, for example because they are offline, the group's revision still
+// becomes good (it counts as passed), but the member's revision is marked Untried. If the member then fails at the
+// first site that gets it, the Untried revisions lose their good status. The rollout opens again, and on_failure
+// applies.
 
 // IsUntried reports whether the content of a member's revision has not passed at any site. The revision need not be
 // stored yet.

@@ -8,9 +8,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// A wave is a set of clusters that get the update (the newest revision) together. It passes once its units have kept
+// running for the soak time, and the check (a call of the method in rollout.check) has succeeded.
+//
 // The records of the units in the current wave have the flag InWave. The flag is written in the same command as the
-// change itself, so no crash can separate the two. It is cleared only when the wave has passed its soak time and its
-// check.
+// change itself, so no crash can separate the two. It is cleared only when the wave has passed.
 
 // wave describes the progress of the current wave.
 type wave struct {
@@ -141,8 +143,8 @@ func (r *round) staysInWave(c *Cluster, step Step) bool {
 	return c.InWave && (c.offline() || !r.wave.passed || r.needsResume())
 }
 
-// failsInWave reports whether the last call of the check failed in a cluster of the wave. A new leader has no results
-// yet, and makes no calls if the rollout has stopped.
+// failsInWave reports whether the last call of the check failed in a cluster of the wave. The flag FailsCheck in the
+// unit record counts too, because a new leader has no results yet, and makes no calls if the rollout has stopped.
 func (r *round) failsInWave(c *Cluster, step Step) bool {
 	stillFails := c.Unit != nil && c.Unit.FailsCheck && !c.Check.Okay && c.State == Running
 	isChecked := r.Check != nil && step.InWave && step.Begins == 0
@@ -170,7 +172,8 @@ func (r *round) reopensWave() bool {
 	return len(passed) > 0
 }
 
-// hasWaitedLong reports whether the last decision left the rollout to wait for a window, or for a person who has now answered.
+// hasWaitedLong reports whether the last decision left the rollout waiting for a cluster's maintenance window, or for a
+// user who has now resumed or approved it.
 func (r *round) hasWaitedLong() bool {
 	was := &r.previous
 	forWindow := was.Cause == model.CauseWindow || was.Cause == model.CauseFrozen || was.Cause == model.CauseOffline

@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A cluster's window says when the units that serve there may change. This file has the gate that enforces windows, and
-// their effects on the rollout as a whole.
+// A cluster's window is the time in which the units that serve there may change. A cluster whose window never opens is
+// called frozen. This file has the gate (see gates.go) that enforces windows, and computes their effects on the rollout
+// as a whole.
 
 var frozenHold = Hold{model.CauseFrozen, "it is frozen", UntilItsTurn}
 
@@ -20,9 +21,10 @@ type windowState struct {
 	closed bool
 	// missed means that the cluster lacks the update, and was offline in its window.
 	missed bool
-	// skipped means that the rollout goes on without the cluster, and counts it as behind. That is so if its window is
-	// closed and the cluster is frozen, has missed its window, or is not affected by the current rollback. A cluster
-	// whose backup has failed, or whose preparation is late, is skipped too.
+	// skipped means that the rollout goes on without the cluster, and counts it as behind. That is so if the cluster's
+	// window is closed, and one of these holds: the cluster is frozen, it has missed its window, or the rollout is a
+	// rollback that does not affect it. A cluster whose backup has failed, or whose preparation is late, is skipped
+	// too.
 	skipped bool
 	// changes is when the window next opens or closes, or zero.
 	changes time.Time
@@ -55,7 +57,7 @@ func (r *round) readWindows() {
 }
 
 // hasToWait reports whether a release to a cluster must wait for the cluster's window. A cluster without a unit waits
-// only if it can get the good revision in the meantime.
+// only if it can get the good revision (the newest one that has passed) in the meantime.
 func (r *round) hasToWait(c *Cluster) bool {
 	switch {
 	case r.LiftsWindows && !c.Window.IsFrozen():
@@ -101,8 +103,8 @@ func (r *round) fetchesModules(c *Cluster, step Step) bool {
 	return isLater && c.online() && !c.held() && updateWillCome
 }
 
-// awaitsWindow reports whether the next change of a cluster waits only for its window. An offline cluster may be
-// back by then.
+// awaitsWindow reports whether the next change of a cluster waits only for the cluster's window. That includes an
+// offline cluster, because it may be back when its window opens.
 func (r *round) awaitsWindow(c *Cluster, step Step) bool {
 	cause := step.UpdateHold.Cause
 	willOpen := c.closed && !c.changes.IsZero()
@@ -204,7 +206,8 @@ func (r *round) skippedText() string {
 
 func isFrozenByUser(c *Cluster) bool { return c.frozen() && c.refused == "" }
 
-// refuses reports whether a site counts as frozen, because it can't take a new member of the group.
+// refuses reports whether a site counts as frozen because it can't take a deployment that has newly joined the group.
+// The deployments of a group share one rollout.
 func refuses(c *Cluster) bool { return c.frozen() && c.refused != "" }
 
 func refusal(c *Cluster) Hold {
@@ -237,7 +240,7 @@ func (r *round) windowChange() time.Duration {
 	return slices.MinFunc(matters, func(a, b *Cluster) int { return a.changes.Compare(b.changes) }).changes.Sub(r.Now)
 }
 
-// waveTime is how long a preview expects a wave to take.
+// waveTime is how long Preview expects a wave (a set of clusters that change together) to take.
 func (r *round) waveTime() time.Duration { return time.Minute + r.Soak.Value() }
 
 // isIdle reports whether no change is in progress, and no change waits for its wave or for the end of a pause.

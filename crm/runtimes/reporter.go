@@ -77,7 +77,8 @@ type Reporter struct {
 
 	// mu guards heard.
 	mu sync.Mutex
-	// heard holds the CRMs' latest reports, by cluster and by each id of the unit.
+	// heard holds the CRMs' latest reports, by cluster and then by unit id. A report is stored under both the CRM's id
+	// and the control plane's id of its unit.
 	heard map[string]map[string]report
 }
 

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// state is a runtime state without the fields that follow from its unit.
+// state is a model.RuntimeState without the fields that only identify its unit, such as the keys of the class and the
+// deployment.
 type state struct {
 	cluster, status, health string
 	metrics                 model.RuntimeMetrics
@@ -29,8 +30,9 @@ func reportOf(record model.DeploymentRecord) report {
 	var told report
 	switch strings.ToLower(record.Status.Condition) {
 	case "pending", "provisioning", "deploying":
-		// The unit was still starting, so ignore functions that are not ready. The unit may be running by now, and the
-		// CRM's next report may be half a minute away.
+		// The unit was still starting when the CRM made this report, so ignore functions that are not ready. Otherwise
+		// a unit that is running by now would count as degraded until the CRM's next report, which may be half a minute
+		// away.
 	default:
 		for _, function := range record.Status.Functions {
 			told.degraded = told.degraded || function.Ready != nil && !*function.Ready
@@ -45,8 +47,9 @@ func reportOf(record model.DeploymentRecord) report {
 	return told
 }
 
-// computeState computes the state of a unit. told is the CRM's report. It is nil if the CRM has not reported yet; the
-// previous state is then kept where it can still be true. before is the previous state, or nil.
+// computeState computes the state of a unit. lost means that the unit's cluster has long been unreachable. before is
+// the previous state, or nil. told is the CRM's report, or nil if the CRM has not reported yet. Without a report, the
+// previous metrics are kept, and a running unit that was degraded stays degraded.
 func computeState(unit inventory.UnitRef, lost bool, told *report, before *state) state {
 	now := state{cluster: unit.Cluster, status: string(unit.Phase), health: model.RuntimeUnknown}
 	if before != nil {

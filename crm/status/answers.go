@@ -33,8 +33,9 @@ func (o observer) answers() []model.Condition {
 	return []model.Condition{verdict(model.ConditionAnswers, model.ConditionFalse, first.Reason, "%sin %s, %s", others, failing[0].Cluster, first.Text())}
 }
 
-// answerEvents returns an event when a silent failure begins, and when it ends. A central outage can fail the check at
-// all sites, so only the first site that fails the check and the last site that recovers get an event.
+// answerEvents returns an event when a silent failure (see failingSilently) begins, and when it ends. The outage of a
+// central service can make the deployment's check, a test call of one method, fail at all sites. So only the first site
+// that fails the check and the last site that recovers get an event.
 func (in Input) answerEvents() (events []model.Event) {
 	before, now := failingSilently(in.Stored), failingSilently(in.Records)
 	for _, u := range unlike(now, before) {
@@ -54,8 +55,8 @@ func (in Input) answerEvents() (events []model.Event) {
 	return events
 }
 
-// unlike returns one of units for each failure that no unit in others has. A failed check counts as the same failure in
-// all clusters.
+// unlike finds the failures that occur in units but not in others, and returns one unit for each of them. A failed
+// check counts as the same failure in all clusters.
 func unlike(units, others []model.UnitStatus) (found []model.UnitStatus) {
 	known := map[[2]string]bool{}
 	for i, u := range slices.Concat(others, units) {

@@ -9,8 +9,8 @@ import (
 
 func lacksDelivery(u model.UnitStatus) bool { return u.Delivery.Stuck }
 
-// delivered returns the condition Delivered with the status False if a publication does not reach some site. Otherwise
-// the deployment does not have this condition.
+// delivered returns the condition Delivered with the status False if a publication (a file of objects that each site
+// shall have) does not reach some site. Otherwise the deployment does not have this condition.
 func (o observer) delivered() []model.Condition {
 	var stuck []model.UnitStatus
 	for i := range o.Records {

@@ -17,8 +17,8 @@ type Desired struct {
 	// must not tear down running units.
 	Unplanned bool
 	PlanErr   *plan.Error
-	// Plan is the plan of the newest revision. Earlier maps each cluster that should run an earlier revision, usually
-	// the good one, to that revision.
+	// Plan is the plan of the newest revision. Earlier has the clusters that should run an earlier revision instead,
+	// and maps each to that revision. That is usually the good revision, the newest one that has passed.
 	Plan    plan.Plan
 	Earlier map[string]*rollout.EarlierRevision
 	// Avoided is the value to record as the deployment's AvoidedClusters.

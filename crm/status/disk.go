@@ -31,7 +31,8 @@ func (o observer) volumeHasRoom() []model.Condition {
 		"%sin %s, %s", others, worst.Cluster, worst.FullnessText())}
 }
 
-// diskEvents returns events about volumes that fill up, and about data grids that had to start without their guard.
+// diskEvents returns events about volumes that fill up, and about data grids that had to start without their guard (the
+// sidecar that protects the writes on the volume).
 func (in Input) diskEvents() (events []model.Event) {
 	for _, unit := range in.Records {
 		switch old, _ := storage.FindUnit(in.Stored, storage.RefOf(unit)); {

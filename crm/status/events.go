@@ -46,8 +46,8 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)
 	events = append(events, in.missedEvents(observed.RolloutStatus)...)
 	events = append(events, in.waveEvents(observed.RolloutStatus)...)
-	// Ready is also true while a unit that the rollout has not reached is running. So Ready alone would cause an event
-	// after each wave.
+	// The condition Ready is also true between the stages of a rollout, while the clusters that it has not reached yet
+	// keep running. So testing Ready alone would cause an event after each stage.
 	runs := func(o model.DeploymentObserved) bool {
 		return isTrue(o.Conditions, model.ConditionReady) && o.Condition == model.DeploymentRunning
 	}
@@ -223,8 +223,9 @@ func (in Input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	return events
 }
 
-// missedEvents returns one event about the clusters that a rollout has left behind because they were offline in their
-// window. It waits for the end of the rollout, because a short outage is not worth an event.
+// missedEvents returns one event about the clusters that a rollout has left behind because they were offline during
+// their maintenance window. The event comes only at the end of the rollout, because a short outage is not worth an
+// event.
 func (in Input) missedEvents(now *model.RolloutStatus) []model.Event {
 	if now == nil || now.Phase != model.RolloutComplete || in.Deployment.IsWithdrawn() {
 		return nil

@@ -24,7 +24,7 @@ type Input struct {
 	Revision uint64
 	// RevisionName is the revision's display name.
 	RevisionName string
-	// IsRollback means that the revision is a rollback to a good revision.
+	// IsRollback means that the revision is a rollback to an earlier revision that had passed its rollout.
 	IsRollback bool
 	// FailedIn names the clusters that make the rollout fail.
 	FailedIn []string

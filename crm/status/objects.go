@@ -75,8 +75,9 @@ func (in Input) emptyStart(unit, old model.UnitStatus) string {
 	return ""
 }
 
-// formerVolumeID returns the volume id that was last recorded for the unit's claim, by this unit or else by its
-// predecessor. It returns "" after a restore, because a restore switches to another claim.
+// formerVolumeID returns the volume id that was last recorded for the unit's PersistentVolumeClaim, in the record of
+// this unit or else of the unit that it replaces. It returns "" after a restore of the objects, because a restore
+// switches to another claim.
 func (in Input) formerVolumeID(unit, old model.UnitStatus) string {
 	for _, u := range append([]model.UnitStatus{old}, plan.UnitsIn(in.Stored, unit.Cluster)...) {
 		if u.VolumeID != "" && u.Volume != nil && unit.Volume != nil && u.LiveClaim() == unit.LiveClaim() {
@@ -86,8 +87,8 @@ func (in Input) formerVolumeID(unit, old model.UnitStatus) string {
 	return ""
 }
 
-// isFirstAfterReplacement reports whether this is the unit's first run since its site was replaced (a join with
-// --replace), and the deployment had served from a volume in that cluster before.
+// isFirstAfterReplacement reports whether the unit runs for the first time since its site was replaced (joined again
+// with --replace), and the deployment had served from a volume in that cluster before.
 func (in Input) isFirstAfterReplacement(unit model.UnitStatus) bool {
 	there := plan.UnitsIn(in.Stored, unit.Cluster)
 	return slices.ContainsFunc(there, model.UnitStatus.UsesClaim) &&

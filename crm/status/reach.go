@@ -71,16 +71,15 @@ func (o observer) reachability(cluster string) (text string, answers bool) {
 	return cluster + " " + silent.text(o.StablePeriod), false
 }
 
-// Outage is a period in which a cluster is unreachable. It lasts until the cluster has answered for
-// a while, because each start and end causes a write for every deployment there, and a cluster may
-// flap all day.
+// Outage is a period in which a cluster is unreachable. It lasts until the cluster has answered for a while, because
+// each start and end of an outage causes a write for every deployment in the cluster, and a cluster may flap all day.
 type Outage struct {
 	// Since comes from the cluster's recorded health; it is nil if the cluster never answered.
 	// Cause is why the cluster was unreachable at that time.
 	Since *time.Time
 	Cause string
 	// AnsweringSince is when the cluster started to answer again, by this process's clock, or zero if it does not
-	// answer. RecordedBackAt is the same moment as the cluster's recorded health has it.
+	// answer. RecordedBackAt is the time of the same event in the cluster's recorded health.
 	AnsweringSince time.Time
 	RecordedBackAt *time.Time
 	// Flapping means that the cluster was lost again soon after it came back. From then on the description of the

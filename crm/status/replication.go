@@ -15,8 +15,8 @@ func (desired Desired) ExpectsCopies() bool {
 	return len(p.AwaitingHandover) > 0 || len(p.Units) > 1 && p.MinObjectCopies(func(string) bool { return true }) > 1
 }
 
-// InMemory reports whether a unit runs on the real platform and holds objects only in its data grid's memory. That is
-// true only for units that have run, whether or not they are still wanted.
+// InMemory reports whether a unit is on the real platform, not a simulated one, and holds objects only in its data
+// grid's memory. That is true only for units that have run, whether or not they are still wanted.
 func (desired *Desired) InMemory(unit model.UnitStatus, of plan.Capabilities) bool {
 	hasRun := unit.Phase == model.UnitRunning || unit.Served
 	return of.Platform && unit.Volume == nil && hasRun && plan.HoldsObjects(desired.Plan, unit, of)

@@ -75,10 +75,10 @@ func (o observer) serving() string {
 	return strings.Join(texts, ", ")
 }
 
-// condition returns the one-word status that existing clients read: the worst among the selected
-// clusters. DOWN is an alarm: in some cluster no unit of the deployment is running. If an older
-// unit is running but the desired unit is not, the status is DEPLOYING. Clients stop waiting at
-// RUNNING, so it needs a complete rollout.
+// condition returns the one-word status that clients of the platform's original API read: the worst status among the
+// selected clusters. DOWN is an alarm: in some cluster no unit of the deployment is running. If an older unit is
+// running but the desired unit is not, the status is DEPLOYING. Clients stop waiting at RUNNING, so that status is
+// returned only once the rollout is complete.
 func (o observer) condition() model.DeploymentCondition {
 	switch {
 	case o.Desired.Deleting:
@@ -117,9 +117,8 @@ func (o observer) condition() model.DeploymentCondition {
 	return worst
 }
 
-// conditionIn returns the status for one selected cluster. exists means that the desired unit is
-// recorded there. served means that some unit of the deployment runs there or in the cluster that
-// it replaces.
+// conditionIn returns the status for one selected cluster. exists means that the desired unit is recorded there. served
+// means that some unit of the deployment runs there, or in the cluster from which the deployment is moving there.
 func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.DeploymentCondition {
 	switch {
 	case exists && unit.Phase == model.UnitRunning && !o.givenUp():
@@ -134,8 +133,8 @@ func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.
 	return conditionOf(unit.Phase)
 }
 
-// serves reports whether a unit is running in a cluster, or in the cluster that it replaces. Units
-// left in an unreachable cluster do not count, since they may well be the reason for the move.
+// serves reports whether a unit is running in cluster, or in replaced, the cluster from which the deployment is moving
+// there. Units in replaced do not count while it is unreachable, since its outage may well be the reason for the move.
 func (o observer) serves(cluster, replaced string) bool {
 	return runsIn(o.Records, cluster) || replaced != "" && o.Outage(replaced) == nil && runsIn(o.Records, replaced)
 }
@@ -150,7 +149,7 @@ func isDownIn(records []model.UnitStatus, cluster string) bool {
 
 // unplannedCondition returns the status while the deployment has no plan. Nothing changes then, so the status describes
 // the clusters in which the deployment is already placed. A deployment that runs in all of them is not DOWN; it is
-// RUNNING if the units match this generation.
+// RUNNING if the rollout of its current generation is complete.
 func (o observer) unplannedCondition() model.DeploymentCondition {
 	down := model.DeploymentDown
 	if o.Desired.AwaitsProbes() {

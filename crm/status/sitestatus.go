@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// countSites adapts the status of a deployment that runs at every site. It replaces the lists of clusters with counts,
-// and recomputes the conditions that a single site would otherwise decide for all.
+// countSites adapts the status of a deployment that runs at every site. It replaces the lists of clusters with counts.
+// It also recomputes Condition and the condition Ready, because otherwise the worst site alone would decide them for
+// the whole deployment.
 func (o observer) countSites(observed *model.DeploymentObserved) {
 	clusters := o.Desired.Selected()
 	for _, u := range o.Records {
@@ -116,8 +117,8 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	return state, why
 }
 
-// isClosed reports whether a site waits because of its window, or because its preparation has failed or is late. A
-// complete rollout does not wait for such a site.
+// isClosed reports whether a site waits because of its maintenance window, or because its preparation for the change (a
+// backup, or the download of modules) has failed or is late. A complete rollout does not wait for such a site.
 func isClosed(hold rollout.Hold) bool {
 	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.LeavesClusterBehind()
 }
@@ -135,8 +136,8 @@ func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model
 	return model.SiteChanging, ""
 }
 
-// failsToRun reports whether a failing site counts against the deployment's condition. Programs wait for that
-// condition, so only units that do not run, or that fail the rollout's check, count.
+// failsToRun reports whether a failing site counts against the deployment's condition. Programs wait until that
+// condition is RUNNING, so a site counts only if one of its units does not run, or fails the rollout's check.
 func (o observer) failsToRun(cluster string) bool {
 	there := plan.UnitsIn(o.Records, cluster)
 	isFull := slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Fullness() != "" })
@@ -150,8 +151,9 @@ func (in Input) isOffline(cluster string) bool {
 	return in.Site(cluster).Link == rollout.Offline
 }
 
-// siteSelection returns the value of the status field SiteSelection. The old value stays while a change waits for
-// permission to lose objects, so that the next plan still knows that the change removes sites.
+// siteSelection returns the value of the status field SiteSelection, which records how the deployment selects its
+// sites. While a change waits for a user's permission to lose objects, the old value is kept, so that the next plan can
+// still see that the change removes sites.
 func (o observer) siteSelection() string {
 	p, before := &o.Desired.Plan, o.Deployment.SiteSelection
 	switch {

@@ -203,8 +203,8 @@ func (o observer) unitMessage() string {
 	return ""
 }
 
-// summary returns the status that existing clients read. apart means that the data grids do not copy objects to each
-// other.
+// summary returns the status summary that clients of the platform's original API read. apart means that the data grids
+// do not copy objects to each other.
 func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 	selected := o.Desired.Selected()
 	if o.Desired.Deleting || o.Desired.Unplanned || o.givenUp() {

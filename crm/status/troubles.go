@@ -39,8 +39,8 @@ func (in Input) troubleEvents(told []model.Event) (events []model.Event) {
 	return events
 }
 
-// recovery returns the event that says that a problem has ended at one site. The event names the sites that still have
-// that problem.
+// recovery returns the event for a problem that has ended at one site. The event names the sites that still have that
+// problem.
 func (in Input) recovery(u *model.UnitStatus, reason, text string, trouble func(*model.UnitStatus) string) model.Event {
 	var others []string
 	for i := range in.Records {

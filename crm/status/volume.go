@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// volume returns the claim that holds or will hold the deployment's objects, and the claim's cluster. A restore may
-// have moved the data grid to another claim; that claim is returned, unless the deployment runs at every site.
+// volume returns the PersistentVolumeClaim that holds or will hold the deployment's objects, and the claim's cluster. A
+// restore of the objects may have moved the data grid to another claim. That claim is then returned, unless the
+// deployment runs at every site.
 func (o observer) volume() (claim, cluster string) {
 	for _, unit := range o.Records {
 		if plan.ServedOnVolume(unit) && unit.Phase != model.UnitDeleting {

@@ -16,15 +16,16 @@ type Verdict struct {
 	// MessageRepeatsCondition means that the message only repeats the CRM's condition.
 	MessageRepeatsCondition bool
 	// Stuck means that a pod cannot start without help. OldPods means that a terminating pod of an earlier version may
-	// still answer calls. Differs means that somebody else has changed the unit or its claim in Kubernetes.
+	// still answer calls. Differs means that somebody else has changed the unit or its claim (its
+	// PersistentVolumeClaim) in Kubernetes.
 	Stuck, OldPods, Differs bool
 	// Process identifies the data grid's process, if that process has passed its checks. ShardType is the shard type in
 	// the unit's ClassRuntime resource.
 	Process, ShardType string
 	// Generation is the generation of the unit's ClassRuntime resource, or 0.
 	Generation int64
-	// Claim is the claim that the data grid's process uses, or "". VolumeID is the id that the guard has found on that
-	// claim, or "".
+	// Claim is the claim that the data grid's process uses, or "". VolumeID is the id that the guard (a sidecar in the
+	// data grid's pod) has found on that claim's volume, or "".
 	Claim, VolumeID string
 	// Images are the container images in the data grid's pod.
 	Images model.UnitImages
@@ -82,8 +83,8 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 		return down, f.volumeTrouble(f.GridObstacle)
 	case modules.State == model.ModulesFailed:
 		failed := kube.Trouble{Reason: model.ReasonModuleFailed, Message: modules.Message, NoTruncate: true}
-		// The unit stays down until its next process has loaded the modules or failed too. Otherwise every retry would
-		// end the alarm.
+		// When the modules have failed to load, the data grid is restarted to try again. The unit stays down until the
+		// new process has loaded them. Otherwise every retry would end the alarm.
 		if _, now := f.phase(model.UnitModules{}, false); !aboutProcess && now.Message != "" {
 			failed.Message = now.Message + "; before that, " + failed.Message
 		}

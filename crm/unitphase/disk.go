@@ -3,8 +3,8 @@ package unitphase
 import "github.com/oprc/oprc-pm/model"
 
 // disk returns what to record about the unit's volume. When the data grid has a new process, the facts about the old
-// process are cleared: a full volume concerns only the process that saw it, and the new process may find another disk,
-// without the publications.
+// process are cleared. A full volume concerns only the process that saw it. The new process may also find another disk,
+// which lacks the files of objects that were published to the site.
 func (f *Facts) disk() model.UnitDisk {
 	grid, recorded := &f.Pods.Grid, f.Record.Disk
 	if grid.Process() != f.Record.GridPod {
@@ -18,8 +18,9 @@ func (f *Facts) disk() model.UnitDisk {
 		if reported.Full != "" {
 			reported.Backup = recorded.Backup
 		}
-		// The guard cannot tell a hang from a start, because a data grid with one thread answers nothing while it
-		// compiles modules. So a hang counts only after the process has been seen running.
+		// The guard (a sidecar in the data grid's pod) cannot tell a data grid that hangs from one that is starting,
+		// because a data grid with one thread answers nothing while it compiles modules. So a hang counts only after
+		// the process has been seen running.
 		hasStarted := f.Record.Phase == model.UnitRunning && grid.Process() == f.Record.GridPod
 		reported.GridHangs = reported.GridHangs && hasStarted
 		return reported

@@ -17,7 +17,8 @@ type Question struct {
 	Record model.UnitStatus
 	// Wanted is the desired unit. Its ID is empty if the desired unit is unknown, or if the unit is no longer wanted.
 	Wanted model.DeploymentUnit
-	// Note is to be written to the unit's resources in Kubernetes, unless it is empty.
+	// Note describes the unit, so that a control plane without a record of the unit can recognize it. Unless it is
+	// empty, it is to be written as an annotation on the Kubernetes Deployment of the unit's data grid.
 	Note kube.Note
 	// ExpectsModules means that the unit's data grid is to run WebAssembly modules on the real platform. ReplaceGrid
 	// means that the data grid failed to load them, and that the next attempt is due. VerdictIsOld means that the
@@ -49,9 +50,11 @@ type Facts struct {
 	Report   *Report
 	NoAccess bool
 	Pods     kube.State
-	// VolumeTaken means that the unit is no longer wanted, and that another unit's data grid uses its claim.
+	// VolumeTaken means that the unit is no longer wanted, and that another unit's data grid uses this unit's
+	// PersistentVolumeClaim.
 	VolumeTaken bool
-	// Guard is the report of the data grid's guard, or nil if none has answered. VolumeID is from that report.
+	// Guard is the report of the guard (a sidecar in the data grid's pod that protects the writes on the volume), or
+	// nil if no guard has answered. VolumeID is from that report.
 	Guard    *model.UnitDisk
 	VolumeID string
 
@@ -72,9 +75,10 @@ type Step int
 const (
 	SyncSecrets Step = iota
 	DropCPULimit
-	// FallBack replaces a data grid's pod that cannot start with its guard by a pod that asks for less.
+	// FallBack applies if a data grid's pod cannot start with its guard. It replaces the pod with one that asks less of
+	// the cluster.
 	FallBack
-	// TakeVolume stops the data grid that still holds this unit's volume.
+	// TakeVolume stops the data grid of another unit that still uses this unit's volume.
 	TakeVolume
 	// Begin starts the data grid once the unit's functions are ready.
 	Begin
@@ -85,7 +89,8 @@ const (
 	WriteNote
 	VerifyGrid
 	VerifyModules
-	// EndTrial ends the trial of a data grid's new image, once that image has passed or failed.
+	// EndTrial applies while a data grid is trying out a new image. It ends that trial once the image has passed or
+	// failed.
 	EndTrial
 	ReplaceGrid
 	// StepCount is the number of steps. The steps are performed in the order above.
@@ -192,8 +197,8 @@ func (f *Facts) podsFail() bool {
 	return f.VolumeObstacle == nil && p.Protected && !p.GridNotStarted && !p.PartsMissing && !p.Ready && p.Message != ""
 }
 
-// servesOn reports whether a running unit stays running although its pods are changing. That is so if the step Protect
-// is only being applied, or if the unit is being scaled with its load.
+// servesOn reports whether a running unit stays in the phase Running although its pods are changing. That is so if the
+// unit only still needs the step Protect, or if it is being scaled with its load.
 func (f *Facts) servesOn() bool {
 	p := &f.Pods
 	return f.Record.Phase == model.UnitRunning && f.Record.Runs == "" && p.Ready && !p.GridNotStarted && !p.PartsMissing &&

@@ -17,8 +17,8 @@ func (f *Facts) hasVerdict() bool {
 	return m.GridPod == f.Process() && m.State != model.ModulesCompiling && !f.failedByOldRule()
 }
 
-// failedByOldRule reports whether release 0.8 made the verdict. It also failed a process for a route that is
-// no method, so its verdict is made again.
+// failedByOldRule reports whether the recorded verdict is a failure that release 0.8 has stored for the current
+// process. That release also reported a failure for a route that is not a method, so the modules are checked again.
 func (f *Facts) failedByOldRule() bool {
 	m := &f.Record.Modules
 	return m.GridPod == f.Process() && m.State == model.ModulesFailed && m.DeadMethods == ""
@@ -49,7 +49,8 @@ func (f *Facts) history() model.UnitModules {
 	return m
 }
 
-// moduleVerdict returns the verdict to record. aboutProcess is false if it is about an earlier process.
+// moduleVerdict returns the verdict to record. aboutProcess is false if the verdict is not about the data grid's
+// current process, but about an earlier one.
 func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 	r, process, seen := &f.Record, f.Process(), f.Modules.UnitModules
 	m = r.Modules

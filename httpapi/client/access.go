@@ -71,7 +71,8 @@ type NewToken struct {
 	Project string
 	// TTL is how long the token is valid; 0 means 90 days.
 	TTL time.Duration
-	// First makes Create succeed only if no access rights exist yet.
+	// First makes Create succeed only if no access rights exist yet, as when the first token of a new control plane is
+	// created.
 	First bool
 }
 

@@ -37,10 +37,11 @@ type AppliedThing struct {
 	Diff string `json:"diff"`
 	// Effects describes the consequences of the write, if the document is a cluster.
 	Effects model.ClusterEffects `json:"effects"`
-	// Plan describes what happens to a deployment's units, without the reasons for each cluster.
+	// Plan describes what happens to a deployment's units. It omits the reasons why each cluster was or was not chosen.
 	Plan *Plan `json:"plan"`
-	// These fields are set for a package. Rolls is how many of its deployments get new units. Others has the plans of
-	// its deployments that are not in the manifest, and Omitted counts the deployments for which no plan was computed.
+	// These fields are set for a package. Rolls is how many of the package's deployments get new units. Others has the
+	// plans for those deployments of the package that are not in the manifest, and Omitted counts the deployments for
+	// which no plan was computed.
 	Rolls   int    `json:"rolls"`
 	Others  []Plan `json:"others"`
 	Omitted int    `json:"omitted"`
@@ -123,8 +124,8 @@ type Unfinished = model.UnfinishedRollout
 // rehearsalTime is a node's time limit for a rehearsal.
 const rehearsalTime = 10 * time.Minute
 
-// Rehearse tries a manifest, and then the loss of a cluster, on a simulated copy of the platform.
-// Either may be empty. It changes nothing, and may take minutes.
+// Rehearse tries the manifest in text, and then the loss of the cluster named lose, on a simulated copy of the
+// platform. Either text or lose may be empty. Rehearse changes nothing, and may take minutes.
 func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ...Option) (Rehearsal, error) {
 	k := write(http.MethodPost, useForce|useTakeOver|useStrict|useAllow, text, "rehearse")
 	k.Query, k.Header, k.ExtraTimeout = set(url.Values{}, "lose", lose), http.Header{"Content-Type": {contentYAML}}, rehearsalTime

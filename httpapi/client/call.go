@@ -17,8 +17,8 @@ import (
 type Result struct {
 	// ID is the name or key of the changed object.
 	ID string `json:"id"`
-	// Status is created, updated, unchanged, or the action taken: paused, cordoned. With Wait it is
-	// the outcome: running, down, failed, replaced, deleted, or still deploying.
+	// Status is created, updated, unchanged, or the action taken, such as paused or cordoned. If the call had the
+	// option [Wait], Status is the outcome instead: running, down, failed, replaced, deleted, or still deploying.
 	Status  string `json:"status"`
 	Message string `json:"message"`
 	// Generation is the generation of the deployment, if one was written. Condition is set if the call waited.
@@ -26,18 +26,18 @@ type Result struct {
 	Condition  model.DeploymentCondition `json:"condition"`
 	// Revision is the target revision of a rollback.
 	Revision uint64 `json:"revision"`
-	// Group and Members are set if the call has acted on the rollout of a whole group.
+	// Group and Members are set if the call has acted on a whole group of deployments that share one rollout.
 	Group   string   `json:"group"`
 	Members []string `json:"members"`
 	// Effects describes the consequences of the write, if the document is a cluster.
 	Effects model.ClusterEffects `json:"effects"`
 	// Deployments lists the deployments that were stored with a package.
 	Deployments []Result `json:"deployments"`
-	// Cluster is the cluster named in a deletion, and Clusters lists those from which the
-	// deployment is deleted.
+	// These fields are set when a deployment is deleted. Cluster is the cluster to which the call was limited, if any.
+	// Clusters lists the clusters from which the deployment is deleted.
 	Cluster  string   `json:"cluster"`
 	Clusters []string `json:"deleted_envs"`
-	// Pending is true if the change is stored but the awaited outcome has not happened yet.
+	// Pending is true if the change is stored, but the outcome that the option [Wait] waits for has not happened yet.
 	Pending bool `json:"-"`
 	Answer  `json:"-"`
 }

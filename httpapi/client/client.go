@@ -32,7 +32,7 @@ type Config struct {
 	// and KeyFile are presented to servers that ask for a client certificate. The files are
 	// reloaded when they are replaced.
 	CAFile, CertFile, KeyFile string
-	// TLS is for settings that the files cannot express. It applies only if no file is named.
+	// TLS is for settings that CAFile, CertFile and KeyFile cannot express. It applies only if all three are empty.
 	TLS *tls.Config
 	// HTTP replaces the HTTP client that this package would create. The TLS settings above do not
 	// apply to it.
@@ -96,7 +96,7 @@ func New(cfg Config) (*Client, error) {
 // Close drops idle connections.
 func (c *Client) Close() { c.core.Close() }
 
-// trustFiles makes every new connection use the current content of the files.
+// trustFiles makes every new connection use the current content of cfg.CAFile, cfg.CertFile and cfg.KeyFile.
 func trustFiles(inner *core.Config, cfg Config) error {
 	if cfg.CertFile == "" && cfg.KeyFile != "" {
 		return errors.New("Config.KeyFile needs Config.CertFile")

@@ -121,7 +121,7 @@ func (s Deployments) Diff(ctx context.Context, key string, from, to uint64, opts
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // Rollback rolls back to a revision. 0 means the newest revision that ran everywhere and differs from the current one.
-// After an automatic rollback, 0 is refused as a likely mistake; [Allow] overrides that.
+// After an automatic rollback, 0 is refused as a likely mistake; pass [Allow] to roll back anyway.
 func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
 	k, err := rollback(key, revision, useWrite|useAllow)
 	if err != nil {
@@ -149,7 +149,8 @@ func (s Deployments) Pause(ctx context.Context, key string, opts ...Option) (Res
 	return s.act(ctx, key, core.ActionPause, opts)
 }
 
-// Resume continues a paused rollout, or retries a failed one. It approves nothing.
+// Resume continues a paused rollout, or retries a failed one. It does not approve a revision that waits for an
+// approval; use Approve for that.
 func (s Deployments) Resume(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.ActionResume, opts)
 }
@@ -164,8 +165,8 @@ func (s Deployments) Approve(ctx context.Context, key string, revision uint64, o
 	return s.c.change(ctx, write(http.MethodPost, useWrite, body, core.Deployments, key, core.ActionResume), opts)
 }
 
-// LiftWindows lets the present rollout change clusters outside their windows, except frozen ones. It needs the
-// role operator.
+// LiftWindows lets the present rollout change clusters outside their maintenance windows. Frozen clusters, whose window
+// never opens, still wait. It needs the role operator.
 func (s Deployments) LiftWindows(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.ActionLiftWindows, opts)
 }
@@ -175,7 +176,8 @@ func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option
 	return s.act(ctx, key, core.ActionLoseObjects, opts)
 }
 
-// Restart replaces the pod of a data grid on a volume. The call returns before the new pod runs.
+// Restart replaces the pod of a deployment's data grid, which must keep its objects on a volume. The call returns
+// before the new pod runs.
 func (s Deployments) Restart(ctx context.Context, key string) (Result, error) {
 	return s.restart(ctx, key)
 }
@@ -186,8 +188,8 @@ func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result
 }
 
 // PrepareRestart reports what RestartIn would change, and makes the cluster pull the data grid's new image, if there is
-// one. Pass an empty prepared at first. While the result's Waits is set, call PrepareRestart again with the result's
-// Image as prepared.
+// one. In the first call, leave the parameter prepared empty. While the result's Waits is set, call PrepareRestart
+// again, and pass the result's Image as prepared.
 func (s Deployments) PrepareRestart(ctx context.Context, key, cluster, prepared string) (model.RestartPlan, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "prepare-restart")
 	if prepared != "" {
@@ -230,8 +232,8 @@ func (s Deployments) Tree(ctx context.Context, key string, opts ...Option) (mode
 	return get[model.ResourceNode](ctx, s.c, k, opts)
 }
 
-// EndUnit deletes a unit that an earlier package manager had replaced with another unit, and that the control plane has
-// kept since. The call returns before the unit is gone.
+// EndUnit deletes a leftover unit: an earlier package manager had replaced the unit with another one, and this control
+// plane has kept it running since it took over. The call returns before the unit is gone.
 func (s Deployments) EndUnit(ctx context.Context, key, id string) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Deployments, key, "units", id), nil)
 }

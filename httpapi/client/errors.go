@@ -18,8 +18,9 @@ var (
 	// ErrConflict means that the change conflicts with the stored state, or that the state has
 	// changed since it was read.
 	ErrConflict = errors.New("it conflicts with the stored state")
-	// ErrCompacted means that the changes at the start of a watch are no longer retained, or that
-	// the caller's visible projects have changed. Read the current state, and watch from there.
+	// ErrCompacted means that a watch cannot start or continue, because the changes that it needs are no longer
+	// retained, or because the set of projects that the caller may see has changed. Read the current state, and watch
+	// from there.
 	ErrCompacted = errors.New("the history begins later")
 )
 
@@ -44,8 +45,8 @@ type Error struct {
 	Server string
 	// Cluster is the cluster that did not respond to the control plane, if that is the cause.
 	Cluster string
-	// Oldest is, for ErrCompacted, the oldest index that a watch can start from. It is 0 if the
-	// visible projects have changed.
+	// Oldest is, for ErrCompacted, the oldest index that a watch can start from. It is 0 if the cause is a change of
+	// the projects that the caller may see.
 	Oldest uint64
 
 	cause error

@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Nodes has the calls for the servers of the control plane itself. "This node" means the node that
-// responds, so use a client with only that server.
+// Nodes has the calls for the servers of the control plane itself. In the comments of its methods, "this node" means
+// the node that responds. To address a particular node, use a client whose Config.Servers has only that node.
 type Nodes struct{ c *Client }
 
 // Node is a server of the control plane, as it describes itself.
@@ -36,8 +36,8 @@ type Node struct {
 	Digest        string `json:"digest"`
 	DigestIndex   uint64 `json:"digest_index"`
 	LastContactMS int64  `json:"last_contact_ms"`
-	// Security is the node's encryption mode for traffic with other nodes: accept, send or require. Empty means no
-	// encryption.
+	// Security is the node's mode of encrypting traffic with other nodes. Its values are "accept", "send" and
+	// "require", and empty means no encryption.
 	Security   string   `json:"security"`
 	GossipKeys []string `json:"gossip_keys"`
 	Error      string   `json:"error"`

@@ -40,8 +40,8 @@ func (s Objects) BackUp(ctx context.Context, key string, opts ...Option) (model.
 }
 
 // ExportBackup is like Export, but reads the backup with the given id, which may be model.LatestBackup. An id that
-// names a time during a site's outage, or another site's backup, is refused as a likely mistake; [Allow] overrides
-// that.
+// names a time during a site's outage, or another site's backup, is refused as a likely mistake; pass [Allow] to use
+// that id anyway.
 func (s Objects) ExportBackup(ctx context.Context, key, id string, w io.Writer, opts ...Option) (int, error) {
 	if id == "" {
 		return 0, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}
@@ -69,8 +69,9 @@ func (s Objects) CancelRestore(ctx context.Context, key string, opts ...Option) 
 	return get[model.ObjectRestore](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, "restores", "cancel"), opts)
 }
 
-// DismissLoss accepts a loss of objects without recovering them. id names the backup that has the lost objects. The
-// loss is then no longer reported, although the site still lacks some of those objects. It accepts [InCluster].
+// DismissLoss is for a site that is reported to have lost objects, for example because its volume was replaced by an
+// empty one. It accepts that loss without recovering the objects. id names the backup that has the lost objects. The
+// loss is then no longer reported, although the site still lacks some of those objects. The call accepts [InCluster].
 func (s Objects) DismissLoss(ctx context.Context, key, id string, opts ...Option) (model.ObjectBackup, error) {
 	if id == "" {
 		return model.ObjectBackup{}, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}

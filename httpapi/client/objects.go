@@ -37,8 +37,8 @@ func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o mo
 }
 
 // Export writes all objects to w, as oprc-pm objects export does, and returns their number. The output is complete only
-// if Export returns no error. It has no time limit. With [InCluster], the partitions that the chosen cluster holds are
-// read only there, so objects of those partitions that only other data grids have are missing.
+// if Export returns no error. It has no time limit. With [InCluster], each partition that the chosen cluster holds is
+// read only from that cluster. If an object of such a partition exists only in other clusters, the export lacks it.
 func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Option) (int, error) {
 	return s.export(ctx, key, "", w, opts)
 }

@@ -48,7 +48,7 @@ const (
 // [Answer] reports how old that state may be.
 func Stale() Option { return query(useFresh, "Stale", "consistency", "stale") }
 
-// Lease asks for the newest state, as the default does.
+// Lease asks for the newest state, unlike [Stale]. That is the default.
 func Lease() Option { return query(useFresh, "Lease", "consistency", "lease") }
 
 // AtLeast waits until the node has applied an index, such as the one in an [Answer]. Even with

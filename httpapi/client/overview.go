@@ -17,8 +17,8 @@ type EventFilter struct {
 	// Kind and Name select the events about one resource; Kind is deployment, cluster, package or node. Calls that list
 	// the events of one resource ignore both fields.
 	Kind, Name string
-	// Cluster selects the events about a cluster, and those of deployments that happened there. Calls
-	// that list the events of one object ignore it.
+	// Cluster selects the events about a cluster, and the events about deployments that happened in that cluster. Calls
+	// that list the events of one resource ignore it.
 	Cluster string
 	Types   []model.EventType
 	Reason  string

@@ -19,7 +19,7 @@ func (k call) dry() call {
 type (
 	// Plan describes where a deployment should run, and the changes needed to get there.
 	Plan = model.Plan
-	// Wave is a set of clusters that change together.
+	// Wave is a set of clusters that a rollout changes together.
 	Wave = model.Wave
 	// PlanRequirements is what a plan has to fulfill.
 	PlanRequirements = model.PlanRequirements

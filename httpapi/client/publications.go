@@ -8,7 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Publishing holds the arguments of [Objects.Publish], which creates a new version of a publication.
+// Publishing holds the arguments of [Objects.Publish], which creates a new version of a publication. A publication is a
+// file of objects, such as a price list, that each matching site shall have.
 type Publishing struct {
 	// File has one object per line, as model.Object.AppendJSON writes it. It may also be the output of an export.
 	File []byte
@@ -23,8 +24,8 @@ type Publishing struct {
 	// MaxChange limits how much the numbers in an entry may differ from the previous version. With price=30%, a file is
 	// refused if a price changes by more than 30%. With discount=any, a discount may change by any amount.
 	MaxChange []string
-	// Allow lists the reasons of likely mistakes that are intended, as the option [Allow] does. A file that looks wrong
-	// is refused unless its reasons are listed.
+	// Allow overrides refusals, as the option [Allow] does. The server refuses a file that looks like a mistake, and
+	// names the reasons. List those reasons here if the file is intended.
 	Allow []string
 }
 
@@ -33,8 +34,8 @@ type Undoing struct {
 	// ToVersion is the version to go back to, from PublicationStatus.History. With 0, each call goes back one more
 	// version.
 	ToVersion uint64
-	// Selector, AllClusters and Allow mean the same as in [Publishing]. While the publication's selector leaves out
-	// sites that got earlier versions, an undo is refused unless one of these fields is set.
+	// Selector, AllClusters and Allow mean the same as in [Publishing]. If the publication's current selector leaves
+	// out sites that got earlier versions, an undo is refused unless one of these fields is set.
 	Selector    string
 	AllClusters bool
 	Allow       []string

@@ -30,8 +30,8 @@ func (s Records) List(ctx context.Context, filter RecordFilter, opts ...Option) 
 	return listUnpaged[model.DeploymentRecord](ctx, s.c, k, opts)
 }
 
-// Get returns a unit's record, by its id or its deployment's key. It searches all clusters, or one
-// with [InCluster].
+// Get returns a unit's record. id is the unit's id or the key of its deployment. Get searches all clusters, or one with
+// [InCluster].
 func (s Records) Get(ctx context.Context, id string, opts ...Option) (model.DeploymentRecord, error) {
 	k := read(nil, core.DeploymentRecords, id)
 	k.uses = useCluster
@@ -45,7 +45,7 @@ type Status struct {
 	Status  string `json:"status"`
 	Phase   string `json:"phase"`
 	Message string `json:"message"`
-	// LastUpdated is in the format of its source, usually RFC 3339.
+	// LastUpdated is a time in the format that the CRM or the control plane has reported, usually RFC 3339.
 	LastUpdated string `json:"last_updated"`
 	// Condition and Units are set for a deployment.
 	Condition model.DeploymentCondition `json:"condition"`

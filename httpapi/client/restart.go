@@ -36,7 +36,8 @@ func (s Deployments) restartFunctions(ctx context.Context, key string, opts ...O
 	return restart, err
 }
 
-// FunctionRestart returns each cluster's progress with the last restart of functions that it accepted.
+// FunctionRestart returns, for each cluster, the progress of the last restart of functions that the cluster has
+// accepted.
 func (s Deployments) FunctionRestart(ctx context.Context, key string) (model.FunctionRestart, error) {
 	return get[model.FunctionRestart](ctx, s.c, read(nil, core.Deployments, key, core.ActionRestartFunctions), nil)
 }

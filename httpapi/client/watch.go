@@ -57,10 +57,9 @@ func (c Change) Decode(into any) error {
 	return nil
 }
 
-// Watch yields each change once, in order, until ctx is done. If a connection breaks, it reconnects
-// to any of the servers and resumes. It ends with ErrCompacted if changes arrive faster than the
-// caller consumes them, if the position is too old, or if the caller's visible projects have
-// changed.
+// Watch yields each change once, in order, until ctx is done. If a connection breaks, it reconnects to any of the
+// servers and resumes. It ends with ErrCompacted if changes arrive faster than the caller consumes them, if the changes
+// after filter.Since are no longer retained, or if the set of projects that the caller may see has changed.
 func (c *Client) Watch(ctx context.Context, filter WatchFilter) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		kinds := make([]storage.Kind, len(filter.Kinds))

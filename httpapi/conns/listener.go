@@ -10,9 +10,9 @@ import (
 // connection's send buffer.
 const refusalTimeout = time.Second
 
-// Wrap returns a listener that wraps each TCP or TLS connection in a Conn. When the table's limit and its spareConns
-// are used up, the listener closes new connections; on a connection without TLS, it first writes refusal. (fasthttp's
-// own limit cannot change once it starts serving.)
+// Wrap returns a listener that wraps each TCP or TLS connection in a Conn. It closes new connections at once while the
+// table holds its total limit plus spareConns. On a connection without TLS, it first writes refusal, an HTTP response.
+// (fasthttp's own connection limit is not used, because it cannot change once the server runs.)
 func (c *Table) Wrap(l net.Listener, refusal string) net.Listener {
 	return listener{Listener: l, table: c, refusal: refusal}
 }

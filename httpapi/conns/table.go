@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// spareConns is the number of connections accepted beyond the limit.
+	// spareConns is how many connections are still accepted beyond the total limit. Add marks them as OverTotalLimit.
 	spareConns = 64
 	// spareRequestTimeout is how long a connection beyond the limit has to send its request.
 	spareRequestTimeout = 5 * time.Second

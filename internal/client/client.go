@@ -52,22 +52,22 @@ type Config struct {
 	TLS *tls.Config
 	// Dial, if set, opens the TCP connections when HTTP is nil.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// DialTLS, if set, opens connections to https:// servers, and TLS is not used.
+	// DialTLS, if set, opens the connections to https:// servers. The field TLS is then ignored.
 	DialTLS func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TrustHint tells the user how to configure the CA when a server's certificate is not trusted.
 	TrustHint string
 	// OnTokenWarning, if set, is called with the text of each model.HeaderTokenWarning header, which says that the
 	// token expires soon. It is not called for streamed responses.
 	OnTokenWarning func(text string)
-	// Progress, if set, is called about every ten seconds with a progress message, while a node merges a backup of
-	// objects with the later changes.
+	// Progress, if set, is called about every ten seconds with a progress message. That happens during a restore or an
+	// export of a backup of objects, while the node merges that backup with the changes that were saved after it.
 	Progress func(text string)
 	// UserAgent is sent with every request.
 	UserAgent string
 	// Timeout limits one call, including all retries.
 	Timeout time.Duration
-	// AttemptTimeout limits one request, so that a server that accepts the connection but never
-	// responds does not use up Timeout.
+	// AttemptTimeout limits one attempt of a call, so that a server that accepts the connection but never responds does
+	// not use up Timeout.
 	AttemptTimeout time.Duration
 	// MaxRefusedRounds is how many times the whole list of servers is tried while every server refuses the connection.
 	// The client then gives up before Timeout, because no server is running that could become ready.
@@ -109,7 +109,8 @@ func New(cfg Config) (*Client, error) {
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConnsPerHost = 64
-		// Servers are nearby, so compressing lists would take longer than sending them.
+		// The servers are usually on a fast, nearby network, where compressing a list would take longer than sending it
+		// uncompressed.
 		transport.DisableCompression = true
 		if cfg.TLS != nil {
 			transport.TLSClientConfig = cfg.TLS.Clone()
@@ -194,11 +195,12 @@ type Request struct {
 	// AtMostOnce disables retries once the request may have been executed, because a second execution
 	// would give a different response.
 	AtMostOnce bool
-	// runsMethod marks a call of a class's method, and makes AtMostOnce stricter: a 502 or 503 from a proxy also counts
-	// as an unknown outcome, because the node may have died in the middle of the request. Other requests are retried on
-	// the next server, because the proxy has usually forwarded nothing, and a repetition does little harm.
+	// runsMethod marks a request that invokes a method of a class, and makes AtMostOnce stricter: a 502 or 503 from a
+	// proxy also counts as an unknown outcome, because the node may have died in the middle of the request. After such
+	// a response, other AtMostOnce requests are retried on the next server, because the proxy has usually forwarded
+	// nothing, and a repetition does little harm.
 	runsMethod bool
-	// onlyReads marks a POST that changes nothing, so that its outcome is never unknown.
+	// onlyReads marks a POST that changes nothing, so that a broken connection is never reported as an unknown outcome.
 	onlyReads bool
 	// tryEveryServer makes sure that every server is tried, even if an earlier one was silent for the whole timeout.
 	tryEveryServer bool
@@ -262,8 +264,8 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 	}
 	if answered, ok := errors.AsType[*Error](err); ok {
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
-		// Like a retryable error, disk_full only shows that this attempt changed nothing. An earlier attempt may still
-		// have succeeded.
+		// Like a retryable error, disk_full only shows that this attempt changed nothing. An earlier attempt of the
+		// same request may still have succeeded.
 		changedNothing := isRetryable(answered) || answered.Code == model.CodeDiskFull
 		if *sent && changedNothing && answered.Code != model.CodeUnknownOutcome {
 			answered.Code = model.CodeUnknownOutcome
@@ -302,8 +304,8 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 	if len(body) > limit {
 		return nil, &Error{Status: response.StatusCode, Server: server, Code: model.CodeTooLarge, Message: "the answer is too large; use a limit"}
 	}
-	// A response with the call status header comes from a class's method. Even if the method failed, its payload is a
-	// result, and must not be parsed as an error of the API.
+	// A response with the header model.HeaderCallStatus carries the result of an invoked method of a class. Even if the
+	// method failed, the body is the method's payload, and must not be parsed as an error of the API.
 	if (response.StatusCode < 200 || response.StatusCode > 299) && response.Header.Get(model.HeaderCallStatus) == "" {
 		answered := errorFrom(server, response, body)
 		if r.runsMethod && answered.Code == model.CodeUnavailable && !refusedByNode(answered, body) {
@@ -372,14 +374,15 @@ func (c *Client) plain(err error) error {
 func backoff(round int, err error) time.Duration {
 	delay := wait.Backoff(round-1, backoffMin, backoffMax)
 	if answered, ok := errors.AsType[*Error](err); ok && answered.RetryAfter > 0 {
-		// Retry-After has a resolution of one second, but an election is usually over sooner, so the client may wait
-		// less.
+		// Retry-After cannot express less than one second, but the usual cause, a Raft election, is over sooner. So the
+		// client may wait less than Retry-After says.
 		delay = min(max(delay, answered.RetryAfter/4), answered.RetryAfter)
 	}
 	return delay/2 + mathrand.N(delay/2+1)
 }
 
-// pause waits for d, unless ctx is canceled first or its deadline is too close.
+// pause waits for d, and reports whether it waited that long. It returns false if ctx ends first, and does so
+// immediately if the deadline of ctx is less than d away.
 func pause(ctx context.Context, d time.Duration) bool {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < d {
 		return false

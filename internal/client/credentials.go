@@ -18,9 +18,9 @@ const socketScheme = "unix://"
 
 // An endpoint holds what is needed to send requests to one server.
 type endpoint struct {
-	// base is the URL prefix of its requests.
+	// base is the URL prefix of the requests to the server.
 	base string
-	// user holds the credentials from its URL.
+	// user holds the user name and password from the server's URL, or nil.
 	user *url.Userinfo
 	http *http.Client
 	// owned is true if the http.Client was created for this endpoint alone, which is the case for a Unix socket.

@@ -113,8 +113,9 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	return e
 }
 
-// surplusPath detects a server URL that wrongly ends in a path such as /api/v1, and returns that path, or else "". path
-// is the request path that the server reported as unknown; the surplus is what precedes the last /api/v1/ in it.
+// surplusPath detects a server URL that wrongly ends in a path such as /api/v1, and returns that ending, or else "".
+// The argument path is the request path that the server reported as unknown. The wrong ending is whatever precedes the
+// last /api/v1/ in path.
 func surplusPath(server, path string) string {
 	at := strings.LastIndex(path, "/api/v1/")
 	if at < 0 || !strings.HasSuffix(server, path[:at]) {

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// moduleStall is how long the transfer of a module may make no progress. It must cover the time in which the nodes copy
-// an uploaded module to each other.
+// moduleStall is how long the transfer of a module may make no progress. It must be long enough for the pause after an
+// upload, while the node copies the module to the other nodes before it responds.
 const moduleStall = 3 * time.Minute
 
-// ModuleStatus returns the URL that documents should hold for a module, and whether a majority of
-// the nodes has the module.
+// ModuleStatus returns the URL by which documents should refer to a module, and whether a majority of the nodes has the
+// module.
 func (c *Client) ModuleStatus(ctx context.Context, id string) (address string, stored bool, err error) {
 	type moduleStatus struct {
 		URL    string `json:"url"`
@@ -25,8 +25,8 @@ func (c *Client) ModuleStatus(ctx context.Context, id string) (address string, s
 	return status.URL, status.Stored, err
 }
 
-// OpenModule starts the download of a module. The caller must verify its hash and close it. If here is true, the node
-// serves only its own copy, and does not ask other nodes.
+// OpenModule starts the download of a module. The caller must verify the module's hash, and close the reader. If the
+// argument here is true, the node serves only its own copy, and does not ask other nodes.
 func (c *Client) OpenModule(ctx context.Context, id string, here bool) (io.ReadCloser, error) {
 	r := Request{Method: http.MethodGet, Path: APIPath("artifacts", id)}
 	if here {

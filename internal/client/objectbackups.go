@@ -64,8 +64,9 @@ func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string
 	return restore, MetaOf(response.Header).Warnings, response.Decode(&restore)
 }
 
-// awaitMerge repeats a request as long as the node reports that it is still merging the requested backup with the later
-// changes. Each request waits only ten seconds, so that no proxy times out on a silent connection.
+// awaitMerge sends a request that needs a backup of objects. The node may first have to merge that backup with the
+// changes that were saved after it, and awaitMerge repeats the request as long as the node reports that the merge is
+// still running. Each request waits only ten seconds, so that no proxy times out on a silent connection.
 func awaitMerge[T any](c *Client, r Request, send func(Request) (T, error)) (T, error) {
 	r.Header = http.Header{"Prefer": {"wait=10"}}
 	for {
@@ -98,8 +99,8 @@ func (c *Client) ObjectRestores(ctx context.Context, key, cluster string) (list 
 	return list, response.Decode(&list)
 }
 
-// DismissLoss gives up the objects that are in the backup with this id but that its site has lost, so that they are no
-// longer reported as missing. It returns that backup.
+// DismissLoss is for a site that has lost objects that the backup with this id still holds. It tells the server that
+// the loss is accepted, so that these objects are no longer reported as missing. It returns that backup.
 func (c *Client) DismissLoss(ctx context.Context, key, cluster, id string) (b model.ObjectBackup, _ error) {
 	response, err := c.Do(ctx, Request{
 		Method: http.MethodPost, Path: APIPath(Deployments, key, "backups", id, "dismiss"), Query: withoutEmptyValues(url.Values{"cluster": {cluster}}), ExtraTimeout: model.MaxObjectsTime,

@@ -16,8 +16,8 @@ const (
 	// exportStall is how long an export may make no progress. It is longer than the node's own timeout for a silent
 	// data grid, so that the node reports the cause first.
 	exportStall = 10 * time.Minute
-	// slowUpload is the slowest upload rate, in bytes per second, that the timeouts of imports and publications allow
-	// for.
+	// slowUpload is the slowest upload rate, in bytes per second, that the timeouts allow for when a file of objects is
+	// uploaded.
 	slowUpload = 256 << 10
 )
 
@@ -72,7 +72,7 @@ func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix st
 // ExportInfo holds the information in the response headers of an export.
 type ExportInfo struct {
 	Warnings []string
-	// BackupID and BackedUpAt describe the backup that is read.
+	// BackupID and BackedUpAt describe the backup that is exported. They are zero for an export of the current objects.
 	BackupID   string
 	BackedUpAt time.Time
 }
@@ -93,7 +93,8 @@ func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines [
 
 // ObjectCollections returns the collections that the data grids of a deployment have. cluster may be "".
 func (c *Client) ObjectCollections(ctx context.Context, key, cluster string) ([]model.ObjectCollection, error) {
-	// Ask for zero objects. With any other limit, a data grid would read a whole shard.
+	// Ask for zero objects, because only the list of collections is needed. With any other limit, a data grid would
+	// read a whole partition of a collection.
 	page, err := Get[model.ObjectPage](ctx, c, APIPath(Deployments, key, "objects"), withoutEmptyValues(url.Values{"cluster": {cluster}, "limit": {"0"}}))
 	return page.Collections, err
 }

@@ -103,7 +103,8 @@ func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Va
 const (
 	ActionPause  = "pause"
 	ActionResume = "resume"
-	// ActionLoseObjects allows the currently planned change to delete data grids with their objects.
+	// ActionLoseObjects confirms that the deployment's pending change may delete data grids, although their objects are
+	// then lost.
 	ActionLoseObjects = "lose-objects"
 	// ActionLiftWindows lets the current rollout change clusters outside their maintenance windows.
 	ActionLiftWindows = "lift-windows"
@@ -136,7 +137,7 @@ func (c *Client) Approve(ctx context.Context, key string, revision uint64, o Wri
 	return c.write(ctx, http.MethodPost, APIPath(Deployments, key, ActionResume), fmt.Appendf(nil, `{"revision":%d}`, revision), o)
 }
 
-// ListRevisions reads the kept revisions of a deployment, the oldest first.
+// ListRevisions reads the revisions of a deployment that are still stored, the oldest first.
 func (c *Client) ListRevisions(ctx context.Context, key string) ([]model.Revision, error) {
 	return ListAll[model.Revision](ctx, c, APIPath(Deployments, key, "revisions"), nil)
 }
@@ -147,10 +148,11 @@ func (c *Client) ListEvents(ctx context.Context, query url.Values) ([]model.Even
 	return ListAll[model.Event](ctx, c, APIPath(Events), query)
 }
 
-// FailedCluster is a cluster that is missing from a partial response. Class is the kind of failure.
+// FailedCluster is a cluster whose CRM did not answer, so that its part of a response is missing. Class is the kind of
+// failure.
 type FailedCluster struct{ Name, Class string }
 
-// failedClusters parses the header of a partial response.
+// failedClusters parses the response headers that list the clusters whose CRMs did not answer.
 func failedClusters(header http.Header) []FailedCluster {
 	var failed []FailedCluster
 	for part := range strings.SplitSeq(header.Get("X-Oprc-Failed-Clusters"), ",") {

@@ -25,8 +25,9 @@ const (
 	listStall = 30 * time.Second
 )
 
-// EachPage reads up to limit documents (0: all) of a collection and calls fn for each page, or once
-// for an empty list. It reports whether there are more. No page is older than the first.
+// EachPage reads up to limit documents (0: all) of a collection and calls fn for each page, or once for an empty list.
+// It reports whether the collection has more documents. No page reflects an older state of the store than the first
+// page.
 func (c *Client) EachPage(ctx context.Context, path string, query url.Values, limit int, fn func(List) error) (more bool, err error) {
 	query = clone(query)
 	size, read := firstPage, 0
@@ -113,13 +114,14 @@ func (c *Client) EachUnpagedChunk(ctx context.Context, path string, query url.Va
 	return fn(part)
 }
 
-// repeat calls the function once with each server in turn, and starts over after a backoff, until it gets a final
-// response or ctx is done.
+// repeat calls its argument once, which makes one attempt of the request r, with each server in turn. After the last
+// server it waits and starts over, until it gets a final response or ctx is done.
 func (c *Client) repeat(ctx context.Context, r Request, once func(server string) error) error {
 	first := int(c.preferred.Load())
 	sent := false // a write may have arrived somewhere
-	// heard is the latest error response from a server that is still reachable. It explains the failure, such as a
-	// missing leader, so it is preferred to the error of a dead server or of our own deadline.
+	// heard is the latest error response from a server that is still reachable. Such a response explains the failure,
+	// for example a missing leader. So if all attempts fail, repeat returns heard rather than a connection error or a
+	// timeout.
 	var heard *Error
 	broke := "" // how a connection failed last, which a timeout must not hide either
 	for attempt := 0; ; attempt++ {

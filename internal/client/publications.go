@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PublishRequest holds the file and the options for a new version of a publication. All fields except File may be
-// empty.
+// PublishRequest holds the file and the options for a new version of a publication, which is a file of objects, such as
+// a price list, that is delivered to a deployment's sites. All fields except File may be empty.
 type PublishRequest struct {
 	File             []byte
 	Selector         string

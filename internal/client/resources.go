@@ -49,8 +49,8 @@ type Meta struct {
 	// FailedCount is the number of failed clusters. It may exceed len(FailedClusters), whose last entry may stand for
 	// several clusters.
 	FailedCount int
-	// LastContact is how long ago the responding node heard from the leader, or negative if it
-	// never did. It is 0 for responses that the leader confirmed.
+	// LastContact is, for a stale read, how long ago the responding node heard from the leader, or negative if it never
+	// did. It is 0 for reads that the leader confirmed as current.
 	LastContact time.Duration
 }
 
@@ -234,7 +234,8 @@ type WriteResult struct {
 	Revision uint64 `json:"revision"`
 	// Generation is the generation of the deployment that was written; 0 for other writes.
 	Generation uint64 `json:"generation"`
-	// Group and Members are set if the write has acted on the rollout of a whole group.
+	// Group and Members are set if the write has acted on the rollout that a group of deployments shares. They name the
+	// group and its deployments.
 	Group   string   `json:"group"`
 	Members []string `json:"members"`
 	// Deployments holds the results for the deployments that were stored together with a package.
@@ -255,8 +256,8 @@ type WriteOptions struct {
 	Cascade bool
 	// Force allows a write that loses something, such as deployed classes or unit records.
 	Force bool
-	// Allow lists the likely mistakes, by their reasons, that the server would refuse and that this write makes on
-	// purpose.
+	// Allow overrides checks with which the server refuses likely mistakes. Each item is the reason that the server
+	// gives for one such refusal.
 	Allow []string
 	// Cluster limits a delete to one cluster.
 	Cluster string

@@ -33,8 +33,8 @@ func (c *Client) RevokeAgent(ctx context.Context, name string) error {
 	return err
 }
 
-// UpgradeAgent takes one step of the upgrade of a site's agent. If image is empty, the image in the nodes' settings is
-// used.
+// UpgradeAgent takes the next step of upgrading a site's agent to an image, and returns the state of the upgrade. If
+// image is empty, the image in the nodes' setting agents.image is used.
 func (c *Client) UpgradeAgent(ctx context.Context, name, image string, dryRun bool) (model.AgentUpgrade, error) {
 	body, err := json.Marshal(model.AgentUpgradeRequest{Image: image})
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// asStored requests deployments in their stored form. By default, a server that replaces the
-// platform's legacy package manager fills in their current state. Applying such a document again
-// would pin the deployment to its current clusters.
+// asStored returns the query for r, with ?view=full added if r reads deployments, so that they come in their stored
+// form. Without that parameter, a server that imitates the platform's legacy package manager fills in each deployment's
+// current state. Applying such a document again would pin the deployment to its current clusters.
 func asStored(r Request) url.Values {
 	rest, ours := strings.CutPrefix(r.Path, APIPath(Deployments))
 	rest = strings.TrimPrefix(rest, "/")

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Stream opens a response that is too large for memory, and retries like Do until it gets one. Once the body has
-// started, the client's timeout no longer applies: the read ends only if ctx is done, or if the server is silent for
-// longer than stall. The caller must close the body.
+// Stream sends a request whose response may be too large for memory, and retries like Do until a response begins. From
+// then on, the client's timeout no longer applies: reading the body is aborted only if ctx is done, or if the server is
+// silent for longer than stall. The caller must close the body.
 func (c *Client) Stream(ctx context.Context, r Request, stall time.Duration) (*http.Response, error) {
 	trying := ctx
 	if c.cfg.Timeout > 0 {
@@ -139,9 +139,9 @@ func (c *Client) upload(ctx context.Context, server string, r Request, contentTy
 	if err != nil {
 		return nil, err
 	}
-	// The transport closes the body, and may keep reading it until then, even after the response
-	// has arrived. A caller whose request was refused may send the same file again, and the file
-	// must not have two readers.
+	// The HTTP transport may keep reading the request body until it closes that body, even after the response has
+	// arrived. So wait for the close before returning: a caller whose request was refused may send the same file again,
+	// and the file must not have two readers.
 	sent := &sentBody{ReadCloser: body, closed: make(chan struct{})}
 	defer func() {
 		late := time.NewTimer(bodyCloseTimeout)

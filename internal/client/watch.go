@@ -41,8 +41,9 @@ type Watch struct {
 	// server has responded once.
 	RetryForever bool
 
-	// done is the index up to which all changes were delivered. seen counts the changes delivered so far of a later
-	// index, which may have more.
+	// done is the log index up to which Next has returned all changes. One index can have several changes: seen.index
+	// is the index of the change returned last, and seen.count is how many changes of that index have been returned so
+	// far.
 	done uint64
 	seen struct {
 		index uint64
@@ -55,8 +56,8 @@ type Watch struct {
 	conn     *stream
 	server   int
 	attempts int
-	// gone is the error from a server that no longer keeps the changes; asked counts the servers
-	// tried since then, including that one.
+	// gone is set when a server reports that it no longer keeps the changes after the index done; it holds that error.
+	// asked counts the servers that were tried since then, including that server.
 	gone  error
 	asked int
 	// lastContact is when a server last responded; answered is true if any server has.
@@ -64,8 +65,8 @@ type Watch struct {
 	answered    bool
 }
 
-// Watch opens a stream of the changes after since to the given kinds (all, if none is given). It
-// does no I/O; Next does. The stream ends when ctx is done or Close is called.
+// Watch opens a stream of the changes after the log index since, for documents of the given kinds (all, if none is
+// given). It does no I/O; the first call of Next connects. The stream ends when ctx is done or Close is called.
 func (c *Client) Watch(ctx context.Context, since uint64, kinds ...storage.Kind) *Watch {
 	ctx, stop := context.WithCancel(ctx)
 	return &Watch{c: c, ctx: ctx, stop: stop, kinds: kinds, done: since,
@@ -95,7 +96,8 @@ func (w *Watch) Next() (Change, error) {
 		case w.ctx.Err() != nil:
 			return Change{}, context.Cause(w.ctx)
 		case w.gone != nil && (compacted(err) || isRetryable(err)):
-			// A recently restarted server has less history than the others.
+			// Try the other servers before giving up, because they may still have the changes. A recently restarted
+			// server has less history than the others.
 			if w.asked++; w.asked >= len(w.c.servers) {
 				return Change{}, w.gone
 			}
@@ -116,7 +118,7 @@ func (w *Watch) Next() (Change, error) {
 	}
 }
 
-// compacted reports whether err means that the server no longer keeps the changes.
+// compacted reports whether err means that the server no longer keeps the changes from which the watch was to start.
 func compacted(err error) bool {
 	var answered *Error
 	return errors.As(err, &answered) && answered.Code == model.CodeGone && answered.OldestIndex > 0
@@ -167,8 +169,8 @@ func (w *Watch) take(m message) (Change, bool, error) {
 	}
 	switch {
 	case wire.Code == string(model.CodeGone) && wire.Oldest == 0:
-		// No changes were lost, but the set of resources that the caller may see has changed. Return the error, because
-		// a new connection would not report it.
+		// This error does not mean that changes were lost, but that the set of resources that the caller may see has
+		// changed. Return it instead of reconnecting, because a new connection would not report it again.
 		return Change{}, false, &Error{Status: http.StatusGone, Server: w.c.servers[w.server], Code: model.CodeGone, Message: wire.Error}
 	case wire.Error != "":
 		// The server ends the stream with an error. Reconnect: the new connection either continues the stream, or gets
@@ -185,7 +187,8 @@ func (w *Watch) take(m message) (Change, bool, error) {
 		w.done = max(w.done, w.seen.index)
 		w.seen.index, w.seen.count, w.skip = wire.Index, 0, 0
 	}
-	// The server sends an id only with the last change of an index, so that index is complete.
+	// The server sends an id only with the last change of an index. So if this message has an id, all changes of that
+	// index have arrived.
 	w.done = max(w.done, indexOf(m.id))
 	if w.skip > 0 {
 		w.skip--
@@ -242,8 +245,8 @@ func (w *Watch) connect() error {
 		cancel()
 		return err
 	}
-	// The stall timer also limits the wait for the response, which should arrive as fast as that of
-	// a normal call.
+	// Until the response headers arrive, set the stall timer to at most AttemptTimeout, because they should come as
+	// fast as for any other request.
 	answers := w.c.stall
 	if w.c.cfg.AttemptTimeout > 0 {
 		answers = min(answers, w.c.cfg.AttemptTimeout)

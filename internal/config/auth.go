@@ -35,8 +35,9 @@ const (
 // RequiresRemoteCredentials reports whether callers on other machines need credentials.
 func (m AuthMode) RequiresRemoteCredentials() bool { return m == AuthAuto || m == AuthEnforce }
 
-// NodePortsProtected reports whether the node-to-node ports are protected from outsiders. Anyone who can reach
-// them can write under any identity. security is the value of cluster.security.
+// NodePortsProtected reports whether the node-to-node ports are protected from outsiders, by required encryption or by
+// listening only on loopback. Anyone who can use these ports can write under any identity. security is the value of
+// cluster.security.
 func NodePortsProtected(security string, ports ...string) bool {
 	if Security(security) == SecurityRequire || Security(security) == SecurityAuto {
 		return true

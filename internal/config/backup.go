@@ -28,7 +28,8 @@ type Backup struct {
 }
 
 // BackupInterval is a duration, or empty for the default hourly schedule. Empty differs from 1h in two ways: it is
-// valid without a destination, and its backups are retained separately from those that an operator has asked for.
+// valid without a destination, and the retention limits count the backups of the default schedule separately from the
+// backups that an operator has asked for.
 type BackupInterval string
 
 // UnmarshalText accepts the same formats as every other duration setting, or the empty string.
@@ -94,7 +95,7 @@ type S3 struct {
 	TLS               S3TLS  `yaml:"tls"`
 }
 
-// S3TLS configures how the store's certificate is verified.
+// S3TLS configures how the certificate of the S3 endpoint is verified.
 type S3TLS struct {
 	// This file holds the trusted certificate authorities. If empty, the system's are used.
 	CACertPath string `yaml:"ca_cert_path" also:"ca_cert" default:"" protects:"true"`

@@ -34,7 +34,7 @@ var checks = map[string]func(string) error{
 	"network":   func(text string) error { _, err := ParseNetwork(text); return err },
 }
 
-// alternatives returns the allowed values of the setting, if its tag lists them.
+// alternatives returns the allowed values of the setting, if its struct tag "must" lists them, as in raft|etcd|memory.
 func (s setting) alternatives() []string {
 	for _, rule := range strings.Fields(s.tag.Get("must")) {
 		if strings.Contains(rule, "|") {
@@ -213,10 +213,10 @@ func checkASCII(text string) error {
 	return nil
 }
 
-// maxClusterName is the length of the longest name that the model accepts.
+// maxClusterName is the length of the longest cluster name that package model accepts.
 const maxClusterName = 63
 
-// checkClusterName accepts names that can be part of a URL and of a variable name.
+// checkClusterName accepts names that can be part of a URL and of the name of an environment variable.
 func checkClusterName(name string) error {
 	if name == "" || len(name) > maxClusterName {
 		return fmt.Errorf("%q: a cluster's name must have 1 to %d characters", name, maxClusterName)

@@ -39,8 +39,8 @@ type Node struct {
 	// the TLS files and the gossip keys uses require. A node without them opens both ports on
 	// loopback only, and refuses to start if it has an address or a peer elsewhere.
 	Security Security `yaml:"security" default:"auto" must:"auto|off|accept|send|require" protects:"true"`
-	// SecurityImplied is true if Security is require only because the node has certificates, and not because it was set
-	// explicitly. In that case, require must not cut the node off from members that do not encrypt.
+	// SecurityImplied is true if Security has the value require only because the node has certificates, and not because
+	// the user set that value. In that case, the node must not cut itself off from members that do not encrypt.
 	SecurityImplied bool `yaml:"-"`
 	// The TLS files are required if security is accept, send or require.
 	TLS NodeTLS `yaml:"tls"`
@@ -57,8 +57,9 @@ type Node struct {
 	// autopilot.min_quorum. With 1, a node bootstraps alone; but if join is set and leads to
 	// anything other than the node itself, the node waits to be added.
 	BootstrapExpect int `yaml:"bootstrap_expect" default:"1" must:">=1 <=9" env:"OPRC_BOOTSTRAP_EXPECT" flag:"bootstrap-expect" usage:"nodes that form a new cluster" protects:"true"`
-	// NeverBootstrapAlone is set on a node that is one of several, and not the first. Such a node does not form a new
-	// control plane by itself even if it finds no peers, because they may just be down.
+	// Follower is set on a node that is one of several, and not the first. Such a node does not form a new control
+	// plane by itself even if it finds no peers, because they may just be down. The field has nothing to do with the
+	// Raft role of the same name.
 	Follower bool `yaml:"-"`
 }
 

@@ -2,8 +2,8 @@ package config
 
 import "reflect"
 
-// Config holds all settings of a node. The field comments become the comments of the reference
-// file.
+// Config holds all settings of a node. The comments on its fields are copied into deploy/config/reference.yaml, which
+// documents the settings.
 type Config struct {
 	// This section configures the HTTP API.
 	Server Server `yaml:"server"`

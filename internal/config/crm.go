@@ -226,8 +226,8 @@ func (c *CRMCluster) normalize() {
 		c.Authentication = Authentication{AuthType: AuthBearer, Token: c.APIKey}
 		c.APIKey = ""
 	}
-	// In existing configuration files and environment variables, 0 means no timeout. oprc-pm gives every call a
-	// timeout, so it uses the default instead.
+	// In configuration files and environment variables that were written for the platform's legacy package manager, 0
+	// means no timeout. oprc-pm gives every call a timeout, so it uses the default instead.
 	if c.Timeout == 0 {
 		c.Timeout = DefaultCRMCluster().Timeout
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// applyEnv applies the variables that name clusters. The set of clusters comes from the first of
-// these sources that names any: CRM_CLUSTERS_JSON, CRM_CLUSTERS, the file, CRM_DEFAULT_URL, and the
-// per-cluster variables. CRM_CLUSTER_<NAME>_URL and so on, CRM_<NAME>_URL and CRM_<NAME>_TOKEN then
+// applyEnv applies the environment variables that configure clusters. The set of clusters comes from the first of these
+// sources that names any: CRM_CLUSTERS_JSON, CRM_CLUSTERS, the configuration file, CRM_DEFAULT_URL, and the per-cluster
+// variables. The per-cluster variables (CRM_CLUSTER_<NAME>_URL and so on, CRM_<NAME>_URL and CRM_<NAME>_TOKEN) then
 // change individual clusters in that set.
 func (c *CRM) applyEnv(env environment) []error {
 	var errs []error
@@ -71,9 +71,9 @@ func (c *CRM) clustersOfVariables(env environment) map[string]CRMCluster {
 	return clusters
 }
 
-// keepDefaultCluster falls back to the file's default cluster if the environment names an unknown
-// one, as the platform's legacy package manager does. If no clusters are configured, the name may
-// refer to one that is added at run time.
+// keepDefaultCluster resets crm.default_cluster to fileDefault, its value from the configuration file, if an
+// environment variable has set it to an unknown cluster. The platform's legacy package manager does the same. If no
+// clusters are configured, the name is kept, because it may refer to a cluster that is added at run time.
 func (c *Config) keepDefaultCluster(fileDefault string) {
 	name, source := c.CRM.DefaultCluster, c.Sources["crm.default_cluster"]
 	if _, known := c.CRM.Clusters[name]; known || len(c.CRM.Clusters) == 0 || name == fileDefault {
@@ -116,7 +116,8 @@ func (c *CRM) applyPrefixed(env environment) []error {
 	return errs
 }
 
-// applyEnv reads one cluster's settings. Each has a variable that is derived from its key.
+// applyEnv reads one cluster's settings from the environment. The name of each setting's variable is prefix followed by
+// the setting's key in upper case.
 func (c *CRMCluster) applyEnv(prefix string, env environment) []error {
 	var errs []error
 	for _, s := range settingsOf(reflect.ValueOf(c).Elem(), "") {
@@ -133,8 +134,9 @@ func (c *CRMCluster) applyEnv(prefix string, env environment) []error {
 	return errs
 }
 
-// clustersFromJSON reads {"name":{…}} or [{"name":"name",…}]. Each cluster has the same keys as
-// in a file. Errors never quote the text, because it contains secret keys.
+// clustersFromJSON reads clusters from an environment variable that holds {"name":{…}} or [{"name":"name",…}]. Each
+// cluster has the same keys as in a configuration file. Errors never quote the variable's value, because it may contain
+// credentials.
 func clustersFromJSON(variable string, env environment) (map[string]CRMCluster, []error) {
 	text := env.text(variable)
 	// If the value was quoted, the quotes inside the JSON may have been escaped.

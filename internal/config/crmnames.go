@@ -7,11 +7,10 @@ import (
 	"strings"
 )
 
-// This file finds the cluster that CRM_<NAME>_URL and CRM_<NAME>_TOKEN refer to. NAME is a
-// cluster's name in upper case, with _ for every special character. If no cluster matches exactly,
-// NAME may be an abbreviation: each of its words is a prefix of the corresponding word of the
-// cluster's name, as in the specification's CRM_PROD_EAST_URL for production-east. A NAME that
-// matches two clusters is an error.
+// This file finds the cluster that the environment variables CRM_<NAME>_URL and CRM_<NAME>_TOKEN refer to. NAME is a
+// cluster's name in upper case, with _ for every special character. If no cluster matches exactly, NAME may be an
+// abbreviation: each of its words is a prefix of the corresponding word of the cluster's name. For example, the
+// platform's specification uses CRM_PROD_EAST_URL for production-east. A NAME that matches two clusters is an error.
 
 // namedVariable is a CRM_<NAME>_URL or CRM_<NAME>_TOKEN.
 type namedVariable struct {

@@ -24,7 +24,7 @@ func parseDocument(name string, data []byte) (*model.Tree, error) {
 	if strings.EqualFold(filepath.Ext(name), ".toml") {
 		return parseTOML(data)
 	}
-	// YAML does not support all of JSON's escapes.
+	// Parse valid JSON with the JSON parser, because the YAML parser does not support all of JSON's escapes.
 	if first := bytes.TrimSpace(data); len(first) > 0 && first[0] == '{' && json.Valid(first) {
 		return parseJSON(data, func(offset int64) int { return 1 + bytes.Count(data[:offset], []byte{'\n'}) })
 	}
@@ -73,7 +73,8 @@ func jsonNode(decoder *json.Decoder, lineAt func(int64) int) (*model.Tree, error
 			node.Kind = model.TreeList
 		}
 		for decoder.More() {
-			// Keys are strings, so they are parsed as nodes too.
+			// For an object, this loop reads keys and values alternately: the decoder returns a key as a string token,
+			// so the key becomes a node too.
 			child, err := jsonNode(decoder, lineAt)
 			if err != nil {
 				return nil, err

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// variables returns the names of the setting's environment variables, highest precedence first.
-// Every setting has one that is derived from its key, and some have others that existing
-// environments use.
+// variables returns the names of the setting's environment variables, highest precedence first. Every setting has one
+// that is derived from its key. Some list more in their struct tag "env", for compatibility with existing
+// installations.
 func (s setting) variables() []string {
 	return append([]string{variableName("OPRC_", s.key)}, splitList(s.tag.Get("env"))...)
 }
@@ -23,8 +23,8 @@ func variableName(prefix, key string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
 }
 
-// environment holds the variables from os.Environ. An empty variable counts as unset, because a
-// manifest cannot always omit one.
+// environment holds the variables from os.Environ. An empty variable counts as unset, because a Kubernetes manifest
+// cannot always omit a variable.
 type environment struct {
 	values map[string]string
 	// used marks the variables that have been looked up.
@@ -73,8 +73,8 @@ func isServiceLink(name, value string) bool {
 	return isPortLink(name, value) || serviceLink.MatchString(name)
 }
 
-// isPortLink recognizes the one kind of service link whose name can collide with a setting's
-// variable.
+// isPortLink recognizes a variable NAME_PORT=tcp://… that Kubernetes sets for a service. It is the only kind of service
+// variable whose name can collide with the variable of a setting.
 func isPortLink(name, value string) bool {
 	return strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
@@ -198,8 +198,8 @@ func (c *Config) applyNamed(s setting, env environment) []error {
 	return r.errs
 }
 
-// applyAddress reads the variables for the host and the port of server.http_addr. The setting's own
-// variables take precedence over them.
+// applyAddress reads SERVER_HOST and SERVER_PORT into server.http_addr. The variables that hold the whole address, such
+// as OPRC_HTTP_ADDR, are applied later and take precedence.
 func (c *Config) applyAddress(env environment) []error {
 	var errs []error
 	for name, set := range map[string]func(*string, string) error{"SERVER_HOST": setHost, "SERVER_PORT": setPort} {

@@ -28,7 +28,7 @@ func (c *Config) Decode(name string, data []byte, lookup LookupFunc) error {
 	return errors.Join(r.errs...)
 }
 
-// note remembers where a setting comes from.
+// note records in c.Sources where the value of a setting came from.
 func (c *Config) note(key, source string) {
 	if c.Sources == nil {
 		c.Sources = map[string]string{}
@@ -45,7 +45,8 @@ type reader struct {
 	// warn, if not nil, reports harmless problems in the document.
 	warn func(format string, args ...any)
 	errs []error
-	// open marks the nodes that are being read, to detect a node that contains itself.
+	// open marks the nodes of the parsed file that are currently being read, to detect a node that contains itself
+	// through a YAML alias.
 	open map[*model.Tree]bool
 }
 
@@ -181,8 +182,9 @@ func (r *reader) merged(n *model.Tree, path string) []entry {
 	return nil
 }
 
-// section reads the entries of a section. prefix is prepended to its keys. It is needed because existing files write
-// some of our single settings as a nested section, such as the key port in a section metrics.
+// section reads the entries of a section. prefix is prepended to each key before the key is looked up. That is needed
+// because existing files write some of our single settings as a nested section: the key port in a section metrics is
+// looked up as metrics.port.
 func (r *reader) section(n *model.Tree, section reflect.Value, path, prefix string) {
 	if n.Kind != model.TreeObject {
 		r.report(n, path, "must be a section (keys below it)")

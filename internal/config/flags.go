@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// A Flag is the command-line flag of a setting. It implements the flag library's Value.
+// A Flag is the command-line flag of a setting. It implements pflag.Value.
 type Flag struct {
 	Name, Usage string
 	// Choices are the allowed values, if the setting lists them.
@@ -30,9 +30,9 @@ func Flags() []*Flag {
 	return flags
 }
 
-// usage returns the help of the setting's flag. If the first word has no lower-case letters, it is
-// the placeholder, and is quoted as the flag library requires. The variables that set the setting
-// are appended.
+// usage returns the help text of the setting's flag. If the first word has no lower-case letters, such as DIR, it is
+// the placeholder for the flag's value, and is put in backquotes as the flag library requires. The names of the
+// environment variables in the setting's tag "env" are appended.
 func (s setting) usage() string {
 	text := s.tag.Get("usage")
 	placeholder, rest, _ := strings.Cut(text, " ")

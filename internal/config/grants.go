@@ -32,9 +32,9 @@ type FileToken struct {
 	ExpiresAt time.Time `yaml:"expires_at"`
 }
 
-// ReadGrants parses the content of auth.grants_file, in any format that settings support. An
-// unknown key is an error, reported with its line. An empty file is an error too: the disk may have
-// been full, and that must not revoke all roles.
+// ReadGrants parses the content of auth.grants_file, which may be YAML, JSON or TOML. An unknown key is an error,
+// reported with its line. An empty file is an error too: it may have been written while the disk was full, and that
+// accident must not revoke all roles.
 func ReadGrants(data []byte) (GrantsFile, error) {
 	var f GrantsFile
 	const name = "read grants"

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 )
 
-// impliedDefaults returns the default settings, adjusted for server.tls_dir if c sets that, and otherwise for
-// server.insecure.
+// impliedDefaults returns the default settings as changed by server.tls_dir, if c sets that, and otherwise as changed
+// by server.insecure. Call it only if c sets one of the two.
 func (c *Config) impliedDefaults() Config {
 	d := DefaultConfig()
 	if c.Server.TLSDir == "" {

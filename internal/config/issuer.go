@@ -55,10 +55,11 @@ func DefaultIssuer() Issuer {
 	return i
 }
 
-// builtinPrincipalPrefixes are the name prefixes of the principals that the nodes authenticate themselves.
+// builtinPrincipalPrefixes are the name prefixes, as in token:ID, of the principals that a node authenticates without
+// an issuer.
 var builtinPrincipalPrefixes = []string{"token", "local", "cert", "node"}
 
-// IsBuiltinPrincipalPrefix reports whether the nodes themselves authenticate the principals with this prefix.
+// IsBuiltinPrincipalPrefix reports whether a node authenticates the principals with this name prefix without an issuer.
 func IsBuiltinPrincipalPrefix(prefix string) bool {
 	return slices.Contains(builtinPrincipalPrefixes, prefix)
 }
@@ -88,8 +89,8 @@ func (v *validator) issuers(issuers map[string]Issuer) {
 	}
 }
 
-// checkPrivate refuses a URL whose responses could be forged. Anyone who supplies the keys can
-// assume any identity.
+// checkPrivate refuses a URL for an issuer's signing keys if its responses could be forged: plain HTTP to a host other
+// than loopback. An attacker who supplied the keys could assume any identity.
 func checkPrivate(text string) error {
 	u, err := url.Parse(text)
 	if err == nil && strings.EqualFold(u.Scheme, "http") && !OnLoopback(net.JoinHostPort(u.Hostname(), "0")) {

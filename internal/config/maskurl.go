@@ -27,8 +27,8 @@ func MaskURLs(text string) string {
 	}
 }
 
-// endOfURL finds the end of the URL whose scheme ends at colon: the closing quotation mark if the
-// URL is quoted, and otherwise the next space.
+// endOfURL returns the index in text at which a URL ends: the closing quotation mark if the URL is quoted, and
+// otherwise the next space. colon is the index of the URL's "://", and start is the index that follows it.
 func endOfURL(text string, colon, start int) int {
 	before := strings.TrimRight(text[:colon], "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.-")
 	if before != "" {
@@ -49,8 +49,8 @@ func endOfURL(text string, colon, start int) int {
 	return len(text)
 }
 
-// passwordIn finds the password, or the only word before "@", in the URL text[:end], which has no
-// scheme. The range is empty if there is none.
+// passwordIn returns the range of the password in text[:end], which is a URL without its scheme. If the part before "@"
+// has no colon, that whole part counts as the password. The range is empty if there is no password.
 func passwordIn(text string, end int) (from, to int) {
 	url := text[:end]
 	if next := strings.Index(url, "://"); next >= 0 {

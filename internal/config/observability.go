@@ -73,8 +73,9 @@ func (c Config) TraceCollectorURL() string {
 // LogLevel is the least important level that is logged.
 type LogLevel string
 
-// UnmarshalText accepts any case, warning for warn, and trace for debug. From directives such as
-// hyper=info,warn it uses the global level, because the others name modules that do not exist here.
+// UnmarshalText accepts any letter case, "warning" for warn, and "trace" for debug. From a RUST_LOG value such as
+// hyper=info,warn it uses only the global level, because the other directives name Rust modules that oprc-pm does not
+// have.
 func (l *LogLevel) UnmarshalText(text []byte) error {
 	for _, directive := range splitList(string(text)) {
 		if strings.Contains(directive, "=") {
@@ -100,7 +101,8 @@ const (
 	LogJSON LogFormat = "json"
 )
 
-// UnmarshalText accepts any case, plain for text, and a boolean that selects structured logging.
+// UnmarshalText accepts any letter case. It also accepts "plain" and "false" for text, and "true" for json, because the
+// setting can be given as the boolean structured_logging.
 func (f *LogFormat) UnmarshalText(text []byte) error {
 	switch format := strings.ToLower(string(text)); format {
 	case "plain", "false":

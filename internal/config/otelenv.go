@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// tracesEndpoint is the variable that holds the full URL for traces, not its base.
+// tracesEndpoint names the environment variable that holds the full URL for traces. In contrast,
+// OTEL_EXPORTER_OTLP_ENDPOINT holds a base URL, to which a path is appended.
 const tracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
 
-// applyOTel reads the OpenTelemetry variables that existing environments have. Our own variables
-// take precedence, and an invalid value never stops a node from starting. The exporter library
-// reads the remaining ones, such as those for headers and certificates.
+// applyOTel reads the standard OpenTelemetry environment variables. The OPRC_ variables for the same settings take
+// precedence, and an invalid value never stops a node from starting. The exporter library reads the remaining
+// OpenTelemetry variables, such as those for headers and certificates.
 func (c *Config) applyOTel(env environment) {
 	o := &c.Observability
 	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", tracesEndpoint} {
@@ -41,8 +42,8 @@ func (c *Config) applyOTel(env environment) {
 	c.applySampler(env)
 }
 
-// applySampler reads the sampling ratio. It ignores whether the sampler is parent-based, because
-// the caller's sampling decision always applies.
+// applySampler reads the sampling ratio. It ignores the prefix parentbased_ of the sampler's name, because a node
+// always follows the sampling decision in a request's trace context.
 func (c *Config) applySampler(env environment) {
 	const name, argument = "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG"
 	sampler, share := strings.ToLower(env.text(name)), env.text(argument)

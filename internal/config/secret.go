@@ -13,7 +13,7 @@ const mask = "********"
 // marshaling it always produces a mask (or nothing, if it is empty).
 type Secret string
 
-// Reveal returns the secret itself, for the one place that sends it.
+// Reveal returns the unmasked secret. Call it only where the real value is needed, such as to send it.
 func (s Secret) Reveal() string { return string(s) }
 
 // String returns the mask.

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// respell normalizes addresses that are written in the wrong form but whose meaning is clear. They are not refused,
-// because a single node has always been able to start with them: they only kept its peers from reaching it.
+// respell normalizes addresses that are written in the wrong form but whose meaning is clear, such as
+// cluster.advertise_host with a port. Refusing them could break working installations: a single node has always been
+// able to start with such an address, which only kept other nodes from reaching it.
 func (c *Config) respell() {
 	host := c.Cluster.AdvertiseHost
 	if name, port, err := net.SplitHostPort(host); err == nil && checkPort(port) == nil {

@@ -9,15 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unused lists the variables of the platform's legacy package manager that are not read here, each
-// with the value that matches what oprc-pm does anyway.
+// unused lists the environment variables of the platform's legacy package manager that oprc-pm does not support. It
+// maps each to the value that describes what oprc-pm does anyway, and that therefore needs no warning.
 var unused = map[string]string{
 	"OBSERVABILITY_ENABLED": "true", "METRICS_ENABLED": "true",
 	"TRACING_ENABLED": "false", "TRACING_ENDPOINT": "",
 	"OTEL_LOGS_ENABLED": "false",
 }
 
-// warnOfUnused gives a single warning that lists the variables in the map unused that are set to a different value.
+// warnOfUnused gives a single warning that lists each variable in the map unused whose value in the environment differs
+// from its value in that map.
 func (c *Config) warnOfUnused(env environment) {
 	var set []string
 	for _, name := range slices.Sorted(maps.Keys(unused)) {
@@ -30,7 +31,7 @@ func (c *Config) warnOfUnused(env environment) {
 	}
 }
 
-// warnOfUnknown warns about variables that look like ours but are unknown: they are misspelled, or
+// warnOfUnknown warns about environment variables that seem meant for oprc-pm but are unknown: they are misspelled, or
 // refer to a cluster that does not exist. The user who set them expects them to work.
 func (c *Config) warnOfUnknown(env environment) {
 	known := slices.Sorted(maps.Keys(env.used))
@@ -54,8 +55,9 @@ func (c *Config) warnOfUnknown(env environment) {
 	}
 }
 
-// others lists our variables that are not settings: those of the commands that call a node, and the
-// one that selects a profile.
+// others lists the environment variables of oprc-pm that are not settings of a node. Most configure the commands that
+// call a node. OPRC_PROFILE selects a predefined set of settings, such as production, and OPRC_COMMAND names a command
+// to run.
 var others = []string{
 	"OPRC_SERVER", "OPRC_PROFILE", "OPRC_COMMAND", "OPRC_CA_FILE", "OPRC_CERT_FILE", "OPRC_KEY_FILE", "OPRC_TOKEN", "OPRC_TOKEN_FILE",
 }

@@ -120,7 +120,8 @@ func (v *validator) etcd(e Etcd) {
 func (v *validator) crm(c *Config) {
 	breaker := c.CRM.CircuitBreaker
 	v.check(breaker.RetryTimeout >= breaker.Timeout, "crm.circuit_breaker.retry_timeout", "must be at least timeout (%v), is %v", breaker.Timeout, breaker.RetryTimeout)
-	// If no clusters are configured, the name may refer to one that is added at run time.
+	// If no clusters are configured, crm.default_cluster is not checked, because it may name a cluster that is added at
+	// run time.
 	if name := c.CRM.DefaultCluster; name != "" && len(c.CRM.Clusters) > 0 {
 		_, ok := c.CRM.Clusters[name]
 		v.check(ok, "crm.default_cluster", "%q is not among crm.clusters", name)
@@ -132,8 +133,8 @@ func (v *validator) crm(c *Config) {
 	}
 }
 
-// crmCluster validates one cluster. If secrets is true, missing credentials may be in the secrets
-// directory.
+// crmCluster validates one cluster. secrets is true if crm.secrets_dir is set. Missing credentials are then no error,
+// because they may be in that directory.
 func (v *validator) crmCluster(key, name string, cluster CRMCluster, secrets bool) {
 	v.wrap(key, checkClusterName(name))
 	for _, s := range settingsOf(reflect.ValueOf(&cluster).Elem(), key) {

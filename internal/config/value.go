@@ -88,7 +88,7 @@ func parseNumber(text, unit string) (float64, error) {
 	return 0, fmt.Errorf("%q is not a valid number", text)
 }
 
-// parseBool parses a boolean, in any spelling that existing files and environments use.
+// parseBool parses a boolean in any common spelling, such as true, yes, on or 1, in any letter case.
 func parseBool(text string) (bool, error) {
 	switch strings.ToLower(text) {
 	case "1", "t", "true", "y", "yes", "on":

@@ -22,8 +22,9 @@ const PartialSuffix = ".partial"
 // stalePartial is the age at which a partial file left by a crash is removed.
 const stalePartial = 24 * time.Hour
 
-// ChangesFolder is the folder for the object changes that are collected from sites. In a directory destination, it is
-// the only folder that the node's Unix group may read, as far as the umask allows.
+// ChangesFolder is the folder for the changes to objects that are collected from sites. In a local directory, the
+// node's Unix group may read what is stored below this folder, as far as the umask allows. All other folders are for
+// the owner only.
 const ChangesFolder = "changes"
 
 // directory is a Destination in the local file system. path is either root or a folder below root.
@@ -40,7 +41,8 @@ func (d *directory) Folder(name string) Destination {
 	return &directory{d.root, filepath.Join(d.path, name)}
 }
 
-// mode returns the permissions of the folder. Its files have the same ones, but can't be executed.
+// mode returns the permissions for the folder d.path. Files in that folder get the same permissions, without the
+// execute bits.
 func (d *directory) mode() fs.FileMode {
 	if strings.HasPrefix(d.path, filepath.Join(d.root, ChangesFolder)+string(filepath.Separator)) {
 		return 0o750

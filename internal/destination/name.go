@@ -20,12 +20,12 @@ type File struct {
 	Trigger   Trigger
 }
 
-// Trigger says what caused a backup. Its value is a suffix of the file name. Retention counts the backups of each
-// trigger separately, so that frequent automatic backups never push out a month of nightly ones.
+// Trigger says what caused a backup. Its value is a suffix of the file name. When old backups are removed, those of
+// each trigger are counted separately, so that frequent automatic backups never displace a month of nightly ones.
 type Trigger string
 
-// The triggers. TriggerHourly is for the default schedule, and TriggerRevocation is for a backup that follows a
-// revocation of access.
+// The triggers. TriggerHourly is for backups on the default schedule. TriggerRevocation is for the backup that is made
+// after somebody's access has been revoked.
 const (
 	// TriggerExplicit is for backups that a user asked for, either directly or with a configured schedule.
 	TriggerExplicit   Trigger = ""

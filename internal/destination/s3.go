@@ -63,9 +63,9 @@ func NewS3WithDialer(cfg config.S3, dial Dialer) (Destination, error) {
 	}
 	b := &bucket{cfg: cfg, client: client, transport: transport, options: minio.PutObjectOptions{
 		ContentType: "application/octet-stream",
-		// Buckets with object lock require a checksum. Google's store does not accept multipart
-		// uploads, and to compute the checksum of a single-part upload, the library would hold all
-		// of it in memory.
+		// Buckets with object lock require a checksum, so one is sent, except to Google Cloud Storage. That store does
+		// not accept multipart uploads, and to compute the checksum of a single-part upload, the S3 library would hold
+		// the whole file in memory.
 		SendContentMd5: !s3utils.IsGoogleEndpoint(*endpoint),
 	}}
 	switch cfg.Encryption {
@@ -140,7 +140,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	go func() { // ends with the pipe
 		err := write(w)
 		written <- err
-		// If err is nil, the reader gets io.EOF.
+		// If err is nil, the reading end of the pipe gets io.EOF.
 		_ = w.CloseWithError(err)
 	}()
 	_, err := b.client.PutObject(ctx, b.cfg.Bucket, b.key(name), r, size, b.options)

@@ -16,7 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// documentState is the result of comparing a document that a resource describes with the control plane's version of it.
+// documentState is the result of comparing a document (a package, deployment or cluster) as a Kubernetes resource
+// describes it with the version that the control plane stores.
 type documentState struct {
 	kind, name string
 	exists     bool
@@ -38,7 +39,8 @@ type documentState struct {
 
 func (f *documentState) id() string { return f.kind + "/" + f.name }
 
-// isAsDescribed reports whether the document is a deployment that a write of the resource's version would leave unchanged.
+// isAsDescribed reports whether the document is a deployment that would stay unchanged if it were written as the
+// resource describes it.
 func (f *documentState) isAsDescribed() bool {
 	return f.deployment != nil && !f.write && (f.deployment.Rollout == nil || f.deployment.Rollout.ReturnTo == 0 && f.deployment.Rollout.LoseObjects == "")
 }
@@ -84,8 +86,8 @@ func (m *memo) GetCluster(ctx context.Context, name string) (model.Cluster, erro
 	return ask(m.clusters, name, func() (model.Cluster, error) { return m.api.GetCluster(ctx, name) })
 }
 
-// compare compares the documents in set with the control plane's versions. It first copies into set the pauses, cordons
-// and drains that users have set in the control plane.
+// compare compares the documents in set with the control plane's versions. It first copies into set the state that
+// users have set by command in the control plane: paused rollouts, and cordoned or draining clusters.
 func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentState, error) {
 	stored := newMemo(r.api)
 	if err := r.keepManualState(ctx, stored, set); err != nil {
@@ -115,8 +117,8 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentSt
 	for i := range set.Deployments {
 		wanted := &set.Deployments[i]
 		present, err := stored.GetDeployment(ctx, wanted.Key)
-		// The fields that a rollback or a permission to lose objects has set do not count as a difference from the
-		// resource.
+		// Users can roll a deployment back, or allow it to lose objects, by command. Both set fields of the stored
+		// deployment. Copy those fields, so that they do not count as a difference from the resource.
 		alike, returned := *wanted, uint64(0)
 		if present.Rollout != nil && (wanted.Rollout == nil || wanted.Rollout.ReturnTo == 0) {
 			returned = present.Rollout.ReturnTo
@@ -142,9 +144,10 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentSt
 	return all, nil
 }
 
-// keepsRollback reports whether a rollback must stay although the resource has changed. That is so if the resource
-// still has the content that was rolled back, as after a commit that changed only another class of the package. wanted
-// holds the deployment, and the other members of a group that it joins.
+// keepsRollback reports whether a deployment that was rolled back must stay so, although its resource has changed
+// since. It must if the resource still describes the version that the rollback undid, as after a commit that changed
+// only another class of the package. wanted holds the deployment as the resource describes it and, if it joins a
+// deployment group, the other members of that group.
 func (r *resource) keepsRollback(ctx context.Context, present *model.Deployment, wanted []model.Deployment, packages []model.Package) (bool, error) {
 	if present.ObservedGeneration < present.Generation {
 		return true, nil // the rollback may have no revision yet; the next status brings another comparison

@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Reasons of conditions, in addition to those that the control plane reports for its deployments.
+// The reasons in the conditions of a Kubernetes resource. A condition may also have a reason that the control plane
+// reports for a deployment.
 const (
 	reasonSynced      = "Synced"
 	reasonRunning     = "Running"
@@ -24,7 +25,7 @@ const (
 	reasonInvalid, reasonRefused = "Invalid", "Refused"
 	// reasonUnavailable means that the control plane does not respond.
 	reasonUnavailable = "Unavailable"
-	// reasonOwned means that an older resource describes the same document.
+	// reasonOwned means that an older resource describes the same package, deployment or cluster.
 	reasonOwned      = "OwnedByAnother"
 	reasonRolledBack = "RolledBack"
 	reasonDeleting   = "Deleting"
@@ -40,11 +41,11 @@ func isTrue(reason, message string) finding  { return finding{metav1.ConditionTr
 func isFalse(reason, message string) finding { return finding{metav1.ConditionFalse, reason, message} }
 
 // stallAfterRefusal is how long the control plane may refuse a resource before the resource is reported as Stalled. The
-// delay is there because something that it depends on may be applied a moment later.
+// delay is there because something that the resource depends on may be applied a moment later.
 const stallAfterRefusal = 30 * time.Second
 
-// writeConditions sets the conditions Ready, Synced and Stalled in next, and saves that status. ready is used only if
-// the resource is synced.
+// writeConditions sets the conditions Ready, Synced and Stalled in next, and saves next as the resource's status. The
+// argument ready is used only if synced is true.
 func (r *resource) writeConditions(ctx context.Context, next Status, synced, ready finding, stalled bool) error {
 	next.Conditions = append([]metav1.Condition(nil), r.status.Conditions...)
 	why := ready
@@ -56,7 +57,7 @@ func (r *resource) writeConditions(ctx context.Context, next Status, synced, rea
 	case metav1.ConditionFalse:
 		ready = synced
 	case metav1.ConditionUnknown:
-		// The state is unknown, so keep the last observation.
+		// It is unknown whether the resource is synced, so keep the previous observed generation and Ready condition.
 		next.ObservedGeneration = r.status.ObservedGeneration
 		ready = synced
 		if last := meta.FindStatusCondition(next.Conditions, ConditionReady); last != nil {
@@ -80,7 +81,7 @@ func (r *resource) writeConditions(ctx context.Context, next Status, synced, rea
 	return r.save(ctx, next)
 }
 
-// cut truncates a message, because many clients watch the status.
+// cut truncates a long message of a condition, because the status is sent to every client that watches the resource.
 func cut(message string) string {
 	const most = 4 << 10
 	if len(message) > most {
@@ -107,8 +108,8 @@ func (r *resource) fail(ctx context.Context, next Status, err error) (time.Durat
 	}
 	message := err.Error()
 	if away, ok := errors.AsType[*client.UnreachableError](err); ok {
-		// Omit the cause, because it names different ports each time. Every new text would be a status change that all
-		// watchers see.
+		// Omit the underlying network error, because it names different ports each time. Every new text would be a
+		// status change that all watchers see.
 		message = "cannot reach " + strings.Join(away.Servers, ", ")
 	}
 	return tryAgain, r.writeConditions(ctx, next, finding{metav1.ConditionUnknown, reasonUnavailable, message}, finding{}, false)

@@ -30,8 +30,9 @@ import (
 // Config says which Kubernetes resources are synced, and to which control plane.
 type Config struct {
 	Kubernetes dynamic.Interface
-	// Namespaces maps each watched namespace to the project of its documents. "" means the default
-	// project, or the only one in which the token may write.
+	// Namespaces maps each watched namespace to the control plane project that receives its documents (the packages,
+	// deployments and clusters that its resources describe). "" means the default project, or the only project in which
+	// the controller's API token may write.
 	Namespaces map[string]string
 	// NewClient creates a control plane client for a project.
 	NewClient func(project string) (*client.Client, error)
@@ -53,14 +54,14 @@ const (
 	callTimeout = 15 * time.Second
 	// Failures are retried with a backoff that grows from minRetryDelay to maxRetryDelay.
 	minRetryDelay, maxRetryDelay = 200 * time.Millisecond, 10 * time.Second
-	// linger is how long work may continue after the program is told to stop. It is less than a
-	// pod's grace period.
+	// linger is how long a reconcile in progress may continue after the program is told to stop. It is less than a
+	// pod's termination grace period.
 	linger = 5 * time.Second
 	// resyncInterval is the interval at which everything is reconciled even if nothing changed.
 	resyncInterval = 5 * time.Minute
 )
 
-// byDocument names the informers' index that finds resources by the documents that they describe or have written.
+// byDocument names the informers' index that finds the resources that describe a given document, or have written it.
 const byDocument = "document"
 
 // item is a resource to reconcile.
@@ -162,7 +163,8 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		}
 		if o, ok := object.(*unstructured.Unstructured); ok {
 			c.queue.Add(item{kind, namespace, o.GetName()})
-			// The owner of a document may have changed.
+			// Also queue the other resources that describe the same documents. Only one resource owns each document,
+			// and the owner may have changed.
 			for _, id := range documentsOf(o) {
 				c.enqueueFor(id)
 			}
@@ -210,7 +212,8 @@ func (c *controller) work(ctx context.Context) {
 	for i, store := range c.stores {
 		synced[i] = store.HasSynced
 	}
-	// Until all resources are known, a document may wrongly appear to have no owner.
+	// Wait for the informers. Until all resources are known, it could wrongly seem that no resource describes a
+	// document.
 	if !cache.WaitForCacheSync(ctx.Done(), synced...) {
 		return
 	}
@@ -238,8 +241,9 @@ func (c *controller) work(ctx context.Context) {
 	}
 }
 
-// finishing returns a context that is canceled a short time (linger) after ctx. A write made just as the program is
-// told to stop must still be recorded in the status, because the resource may have changed by the next start.
+// finishing returns a context that is canceled a short time (linger) after ctx. If a reconcile writes to the control
+// plane just as the program is told to stop, it must still record that write in the resource's status. The next run of
+// the program can't make up for that, because the resource may have changed by then.
 func finishing(ctx context.Context) (longer context.Context, end func()) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {

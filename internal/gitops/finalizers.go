@@ -9,8 +9,9 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// RemoveFinalizers removes the finalizer from resources that are being deleted and are waiting for a controller that no
-// longer runs. Their documents are kept. An empty namespace means all namespaces. It calls released for each resource.
+// RemoveFinalizers removes this controller's finalizer from resources that are being deleted. It is for when the
+// controller no longer runs, so that they would wait forever. The packages, deployments and clusters that they describe
+// stay in the control plane. An empty namespace means all namespaces. It calls released for each resource.
 func RemoveFinalizers(ctx context.Context, kubernetes dynamic.Interface, namespace string, released func(kind, namespace, name string)) error {
 	for _, kind := range kinds {
 		resources := kubernetes.Resource(resourceOf(kind))

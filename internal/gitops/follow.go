@@ -13,7 +13,8 @@ import (
 // pause is the time between attempts to watch the control plane.
 const pause = 2 * time.Second
 
-// follow queues resources when their documents change in the control plane, until ctx ends.
+// follow watches the control plane until ctx ends. When a document (a package, deployment or cluster) changes there,
+// follow queues the Kubernetes resources that describe it.
 func (c *controller) follow(ctx context.Context, api *client.Client) {
 	told := false
 	for ctx.Err() == nil {
@@ -52,7 +53,8 @@ func (c *controller) followOnce(ctx context.Context, api *client.Client, begun f
 			kind = storage.KindCluster
 		}
 		c.enqueueFor(string(kind) + "/" + change.Key)
-		// A missing package may have appeared, or a conflicting document may be gone.
+		// Retry the resources that the control plane has refused: a package that they need may have appeared, or a
+		// conflicting document may be gone.
 		if change.Type == storage.EventDelete || change.Kind == storage.KindPackage || change.Kind == storage.KindCluster {
 			c.enqueueRefused()
 		}

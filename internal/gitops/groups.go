@@ -10,15 +10,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file handles rollbacks of deployment groups. The members of a group are written together, and their rollback
-// ends for all of them or for none. Some members, or their package, may be described by other resources.
+// This file handles rollbacks of deployment groups. A rollback pins the members of a group to an earlier revision until
+// they are written again. They are written together, so that the rollback ends for all of them or for none. Some
+// members, or their package, may be described by other Kubernetes resources than the one being reconciled.
 
-// staysMember reports whether a deployment is in a group, and its resource keeps it there.
+// staysMember reports whether the stored deployment present is in a group, and its desired state wanted keeps it in the
+// same group and package.
 func staysMember(present, wanted *model.Deployment) bool {
 	return wanted.Group() != "" && wanted.Group() == present.Group() && wanted.PackageName == present.PackageName
 }
 
-// documentOf returns the entry for a document, or nil.
+// documentOf returns the element of documents with the given kind and name, or nil.
 func documentOf(documents []documentState, kind, name string) *documentState {
 	at := slices.IndexFunc(documents, func(f documentState) bool { return f.kind == kind && f.name == name })
 	if at < 0 {
@@ -78,8 +80,8 @@ func (r *resource) resolveGroupRollbacks(ctx context.Context, set *manifest.Set,
 	return lifted, nil
 }
 
-// isHeldByPins reports whether a group member that is not rolled back itself may be waiting because other members still
-// are. That happens if a write races with a rollback, and ends it for only some members.
+// isHeldByPins reports whether a group member that is not rolled back itself may be waiting for other members that are
+// still rolled back. That happens if a write races with a rollback, and ends the rollback for only some members.
 func isHeldByPins(d *model.Deployment) bool {
 	return d.PinnedTo() == 0 && d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseGroup
 }
@@ -108,8 +110,10 @@ func (r *resource) pinnedMembers(ctx context.Context, pkg string, set *manifest.
 	return groups, nil
 }
 
-// resolveGroupRollback keeps a group's rollback if its members together still have the content that was rolled back.
-// Otherwise it marks the resource's members for writing, and returns the members that other resources describe.
+// resolveGroupRollback decides whether the rollback of one group stays; pinned holds the desired states of its
+// rolled-back members. The rollback stays if those states together are still the version that the rollback undid.
+// Otherwise the function marks this resource's members for writing, and returns the members that other resources
+// describe.
 func (r *resource) resolveGroupRollback(ctx context.Context, set *manifest.Set, documents []documentState, pinned []model.Deployment) ([]model.Deployment, error) {
 	var others manifest.Set
 	for _, d := range pinned {

@@ -12,9 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A document has one owner: the oldest resource that describes it and is not being deleted. Only the owner writes the
-// document, and lists it in its status. A former owner keeps the document listed until the next owner lists it, and
-// deletes it if there is no next owner. No resource writes the status of another.
+// A document (a package, deployment or cluster in the control plane) has one owner: the oldest Kubernetes resource that
+// describes it and is not being deleted. Only the owner writes the document, and lists it in the owner's status. A
+// former owner keeps the document listed until the next owner lists it, and deletes the document if there is no next
+// owner. Reconciling one resource never writes the status of another.
 
 // concerned returns the resources that describe a document or list it in their status, oldest first.
 func (c *controller) concerned(id string) []*unstructured.Unstructured {
@@ -38,8 +39,9 @@ func byAge(a, b *unstructured.Unstructured) int {
 	return slices.Compare([]string{a.GetNamespace(), a.GetKind(), a.GetName()}, []string{b.GetNamespace(), b.GetKind(), b.GetName()})
 }
 
-// others is like concerned, but omits this resource, whose cached copy may be stale, and resources
-// of other projects, which can't touch the document. Clusters belong to no project.
+// others is like concerned, but omits two kinds of resources: this one, whose cached copy may be stale, and those of
+// other projects, which can't touch the document. A cluster belongs to no project, so for a cluster the resources of
+// all projects are included.
 func (r *resource) others(id string) []*unstructured.Unstructured {
 	return slices.DeleteFunc(r.c.concerned(id), func(o *unstructured.Unstructured) bool {
 		return o.GetUID() == r.object.GetUID() ||
@@ -62,8 +64,8 @@ func (r *resource) otherOwner(id string) *unstructured.Unstructured {
 	return nil
 }
 
-// takeOver lists, in the status, the documents that former owners leave to this resource. They are
-// then deleted with this resource, even if it never manages to write them.
+// takeOver adds to this resource's status the documents that it inherits from former owners. Those documents are then
+// deleted with this resource, even if this resource never manages to write them.
 func (r *resource) takeOver(ctx context.Context) error {
 	next := r.status
 	for _, id := range documentsOf(r.object) {

@@ -34,9 +34,9 @@ func resourceOf(kind string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: Group, Version: Version, Resource: strings.ToLower(kind) + "s"}
 }
 
-// ParseSpec parses the documents in a resource's spec in the same way as files, so numbers may stand for strings. It
-// accepts values that no cluster can run, because only the server knows whether they are already stored, and thus
-// allowed.
+// ParseSpec parses a resource's spec into documents (packages, deployments and clusters). It follows the rules for YAML
+// files, so a number is accepted where a string is expected. It also accepts values that no cluster can run. Such
+// values are allowed if they are already stored, which only the server knows.
 func ParseSpec(kind string, spec map[string]any) (manifest.Set, error) {
 	set, _, err := parseSpec(kind, spec)
 	return set, err
@@ -77,8 +77,8 @@ func parseSpec(kind string, spec map[string]any) (set manifest.Set, unknown []ma
 	return set, slices.DeleteFunc(unknown, func(f manifest.UnknownField) bool { return f.Hint == "" }), err
 }
 
-// describesPackage reports whether an OPackage contains more than just deployments of a package
-// that is described elsewhere.
+// describesPackage reports whether the spec of an OPackage defines a package. It is false if the spec only has
+// deployments, of a package that is described elsewhere.
 func describesPackage(spec map[string]any) bool {
 	if _, deploys := spec["deployments"]; !deploys {
 		return true

@@ -15,8 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// sync brings the control plane in line with the resource, and writes the outcome to the status. Its results are those
-// of controller.reconcile.
+// sync writes the documents (packages, deployments and clusters) that the Kubernetes resource describes to the control
+// plane, and records the outcome in the resource's status. It returns the time until the next reconcile, as
+// controller.reconcile does.
 func (r *resource) sync(ctx context.Context) (time.Duration, error) {
 	if err := r.ensureFinalizer(ctx, true); err != nil {
 		return 0, err
@@ -41,8 +42,9 @@ func (r *resource) sync(ctx context.Context) (time.Duration, error) {
 		}
 		return r.fail(ctx, next, err)
 	}
-	// Prune even if the package was refused, because the cause may be a deployment that this resource dropped together
-	// with its class.
+	// Delete the documents that the resource no longer describes, even if the server has refused the package for
+	// removing a class that is still deployed. The resource may have dropped both the class and its deployment, and
+	// then the deployment must go first.
 	left, again, unpruned := r.prune(ctx)
 	next.Written = append(next.Written, left...)
 	if err != nil && unpruned == nil && len(left) > 0 {
@@ -73,13 +75,14 @@ func (r *resource) sync(ctx context.Context) (time.Duration, error) {
 // attempts is how often a write is tried when it conflicts with concurrent changes.
 const attempts = 10
 
-// applyChanges writes the documents that differ from the set, and retries on conflicts. It returns their resulting
-// state, and what was written. After an error, it returns their last seen state (nil if never seen), and what may have
-// been written.
+// applyChanges writes the documents in wanted that differ from the stored ones, and retries on conflicts. It returns
+// the resulting state of the documents, and what was written. After an error, it returns their last seen state (nil if
+// never seen), and what may have been written.
 func (r *resource) applyChanges(ctx context.Context, wanted manifest.Set, unknown []manifest.UnknownField) (documents []documentState, wrote map[string]OwnedDocument, err error) {
 	wrote = map[string]OwnedDocument{}
 	for range attempts {
-		// Work on a copy, so that each attempt decides anew which pauses, cordons and drains to preserve.
+		// Work on a copy, because compare adds the stored manual state (paused rollouts, cordoned or draining clusters)
+		// to the set, and each attempt must read that state anew.
 		set := wanted
 		set.Clusters, set.Deployments = slices.Clone(wanted.Clusters), slices.Clone(wanted.Deployments)
 		var seen []documentState
@@ -104,8 +107,10 @@ func (r *resource) applyChanges(ctx context.Context, wanted manifest.Set, unknow
 	return documents, wrote, err
 }
 
-// writtenAfter returns the status's list of documents after a write. If the write was refused, the documents that were
-// written earlier stay listed. That way a rollback of them is kept, and they are deleted when the resource drops them.
+// writtenAfter returns the new value of Status.Written, the list of the resource's documents, after an attempt to write
+// them. If the write was refused, the documents that were written earlier stay listed. The controller needs those
+// entries to leave a rollback of such a document in place, and to delete the document when the resource no longer
+// describes it.
 func writtenAfter(r *resource, documents []documentState, wrote map[string]OwnedDocument) []OwnedDocument {
 	var all []OwnedDocument
 	for _, f := range documents {

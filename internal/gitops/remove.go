@@ -16,8 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// prune hands over or deletes the documents that the resource has written but no longer describes. It waits for the
-// grace period before it deletes one. Its results are those of retire.
+// prune handles the documents (packages, deployments and clusters in the control plane) that the Kubernetes resource
+// has written but no longer describes. Each is handed over to another resource that describes it, or else deleted after
+// the grace period. The results are those of retire.
 func (r *resource) prune(ctx context.Context) (left []OwnedDocument, again time.Duration, err error) {
 	for _, id := range documentsOf(r.object) {
 		r.c.forget(r.timer(id))
@@ -30,17 +31,19 @@ func (r *resource) prune(ctx context.Context) (left []OwnedDocument, again time.
 	return r.retire(ctx, dropped, r.c.GracePeriod)
 }
 
-// timer returns the key of a document in controller.dropped.
+// timer returns the key under which controller.dropped records since when this resource has no longer described the
+// document id.
 func (r *resource) timer(id string) string { return string(r.object.GetUID()) + " " + id }
 
 func (r *resource) keepsDocuments() bool { return r.object.GetAnnotations()[onDelete] == "keep" }
 
-// takeOverPause is the delay before a resource checks whether the next owner has listed a document.
+// takeOverPause applies when a resource hands a document over to another resource. It is the delay before the first
+// resource checks whether the new owner has listed the document in its status.
 const takeOverPause = time.Second
 
-// retire hands documents over to their next owner, and deletes those that find none within the
-// grace period. left holds the documents that the status must still list, even after an error.
-// again is when to check them next.
+// retire hands each document over to its next owner, which is another resource that describes it. It deletes the
+// documents that have no next owner after the grace period. left holds the documents that this resource's status must
+// still list, even after an error. again is how soon to check them again.
 func (r *resource) retire(ctx context.Context, documents []OwnedDocument, grace time.Duration) (left []OwnedDocument, again time.Duration, err error) {
 	// Sort by kind. That puts deployments before packages, which is needed because a package can't be deleted while it
 	// has deployments.
@@ -113,9 +116,9 @@ func (c *controller) forget(key string) {
 	delete(c.dropped, key)
 }
 
-// undeploy deletes a deployment, and reports whether its last unit is gone. It treats a deployment
-// as another owner's if it belongs to a package other than pkg (when given), or if it was written
-// again after this resource deleted it.
+// undeploy deletes a deployment, and reports whether this resource is done with it, normally because its last unit is
+// gone. In two cases the deployment belongs to somebody else, so undeploy leaves it alone and returns true: if pkg is
+// given and the deployment belongs to another package, or if it was written again after this resource deleted it.
 func (r *resource) undeploy(ctx context.Context, key, pkg string) (gone bool, err error) {
 	d, err := r.api.GetDeployment(ctx, key)
 	if client.IsNotFound(err) || err == nil && pkg != "" && d.PackageName != pkg {
@@ -175,9 +178,10 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	return again, r.writeConditions(ctx, next, isFalse(reasonDeleting, why), finding{}, false)
 }
 
-// own returns the documents that the resource has written. If the program stopped before it could list a document in
-// the status, that document is recognized because it matches the resource. own looks for such documents only when the
-// deletion starts; a document that appears later has another owner.
+// own returns the documents that the resource has written. Normally the status lists them. But the controller may have
+// stopped between writing a document and listing it, so own also includes unlisted documents that match the resource's
+// spec. It looks for those only at the start of the resource's deletion, because a document that appears later was
+// written by somebody else.
 func (r *resource) own(ctx context.Context) ([]OwnedDocument, error) {
 	listed := slices.Clone(r.status.Written)
 	set, err := ParseSpec(r.item.kind, r.spec)

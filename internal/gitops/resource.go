@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// finalizer keeps a resource until its documents are gone.
+	// finalizer keeps a Kubernetes resource from being deleted until its documents (the packages, deployments and
+	// clusters that it has written to the control plane) are gone.
 	finalizer = Group + "/documents"
 	// onDelete is the annotation that keeps a resource's documents in the control plane when the resource is deleted.
 	// Its only value is "keep".
@@ -98,7 +99,8 @@ func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, obje
 	if hold {
 		finalizers = append(finalizers, finalizer)
 	}
-	// Include the version, so that concurrent changes to the finalizers are not lost.
+	// Include the resourceVersion, so that the patch fails instead of overwriting a concurrent change to the
+	// finalizers.
 	change := map[string]any{"metadata": map[string]any{"finalizers": finalizers, "resourceVersion": object.GetResourceVersion()}}
 	body, err := json.Marshal(change)
 	if err != nil {

@@ -14,8 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// allow is the annotation that accepts changes which the server would refuse as likely mistakes, as the flag --allow
-// does. Its value is a comma-separated list of reasons.
+// allow is the annotation with which a resource accepts changes that the server would otherwise refuse as likely
+// mistakes. It works like the command line's flag --allow. Its value is a comma-separated list of the refusal reasons
+// to override.
 const allow = Group + "/allow"
 
 func (r *resource) allowed() model.Allowed {
@@ -28,9 +29,10 @@ func (r *resource) allowed() model.Allowed {
 	return reasons
 }
 
-// write sends the documents that need writing to the server as one set, and records them in wrote. It fails rather than
-// overwrite a pause, a cordon or a rollback made since they were read. lifted holds the group members that other
-// resources describe, and whose rollback ends with this write.
+// write sends the documents (packages, deployments and clusters) that need writing to the server as one set, and
+// records them in wrote. It fails rather than overwrite a change that a user has made since they were read, such as a
+// pause, a cordon or a rollback. If the write ends the rollback of a deployment group, lifted holds the group's members
+// that other resources describe, which are written too.
 func (r *resource) write(ctx context.Context, set manifest.Set, documents []documentState, lifted []model.Deployment, unknown []manifest.UnknownField, wrote map[string]OwnedDocument) error {
 	writing, sent := map[string]*documentState{}, map[string]*documentState{}
 	for i := range documents { // a package comes before its deployments
@@ -80,7 +82,8 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []docu
 	return err
 }
 
-// noteWrite records what a write has caused as events of the resource, and returns the entry for the status.
+// noteWrite creates Kubernetes events on the resource for the effects of writing one document. It returns the
+// document's entry for the resource's status.
 func (r *resource) noteWrite(ctx context.Context, t *plans.ItemResult, f *documentState) OwnedDocument {
 	for _, line := range manifest.EffectLines(t.Name, t.Effects, true) {
 		r.record(ctx, "ClusterChanged", line)
@@ -100,8 +103,9 @@ func (r *resource) send(ctx context.Context, set manifest.Set, read map[string]*
 	}
 	next := 0
 	set.Each(func(kind, name string) {
-		// A package has no pause, cordon or drain to lose, so it is written without a generation check. A deployment
-		// may move to another package only if this resource already owns it.
+		// The generation check protects state that users set by command, such as a pause or a cordon. A package has no
+		// such state, so it is written without the check. TakeOver lets a deployment move to another package, which is
+		// allowed only if this resource has written the deployment before.
 		if f := read[kind+"/"+name]; f != nil && kind != manifest.KindPackage {
 			documents[next].Generation, documents[next].TakeOver = uint64(f.generation), r.written(kind, name) != nil
 		}
@@ -140,9 +144,9 @@ func (r *resource) movingAway(ctx context.Context, changed manifest.Set, own []m
 	return moving.Deployments, err
 }
 
-// undoes asks the server, with a dry run, whether these deployments would bring back a version that was rolled back. It
-// returns false if the resource's allow annotation permits that. If the deployments' package is in packages, the dry
-// run uses that version instead of the stored one.
+// undoes asks the server, with a dry run, whether writing the deployments in together would bring back a version that a
+// user has rolled back. It returns false if the resource's allow annotation permits that. If the deployments' package
+// is in packages, the dry run uses that version of the package instead of the stored one.
 func (r *resource) undoes(ctx context.Context, together []model.Deployment, packages []model.Package) (bool, error) {
 	set := manifest.Set{Deployments: together}
 	if at := slices.IndexFunc(packages, func(p model.Package) bool { return p.Name == together[0].PackageName }); at >= 0 {

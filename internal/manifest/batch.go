@@ -9,7 +9,8 @@ import (
 // BatchContentType is the content type of a Batch. A node that does not know it refuses the request.
 const BatchContentType = "application/vnd.oprc-pm.batch"
 
-// Batch is a set of documents, or a part of one, as the command line and GitOps send it to POST /api/v1/apply. Unlike a
+// Batch is the body of one POST /api/v1/apply from the command line or the GitOps controller. It holds all the
+// documents that are applied together (a set), or a part of them if the set is split into several batches. Unlike a
 // manifest in YAML, it can also say what to delete, and what earlier batches of the same set contained. A package is
 // always in the same batch as its deployments.
 type Batch struct {
@@ -20,11 +21,12 @@ type Batch struct {
 	Deletions     []Deletion     `json:"deletions,omitempty"`
 	// Prior is set for the dry run of any batch but the first, because a dry run has not stored the batches before it.
 	Prior PriorBatches `json:"earlier,omitzero"`
-	// OverwriteManualState stores the pauses, cordons and drains exactly as the documents give them. Without it, the
-	// server keeps the stored ones.
+	// OverwriteManualState concerns the state that users set by command: paused rollouts, and cordoned or draining
+	// clusters. If it is true, that state is stored exactly as the documents give it. Otherwise the server keeps the
+	// stored state.
 	OverwriteManualState bool `json:"exact,omitempty"`
-	// FromExport means that the documents come from an export. A control plane has accepted them before, so the likely
-	// mistakes in them are not refused as new.
+	// FromExport means that the documents were exported from a control plane. They have been accepted before, so the
+	// server does not refuse them for likely mistakes, as it would refuse new documents.
 	FromExport bool   `json:"exported,omitempty"`
 	Detail     Detail `json:"detail,omitempty"`
 }
@@ -77,7 +79,8 @@ type PriorBatches struct {
 	Packages []Dependency `json:"packages,omitempty"`
 	// Targets holds the names and the environments of the clusters in prior batches.
 	Targets []string `json:"targets,omitempty"`
-	// Usage is each project's usage, as the response to the previous batch reported it.
+	// Usage is how much of its limits each project uses after the prior batches, as the response to the previous batch
+	// reported it.
 	Usage map[string]model.ProjectUsage `json:"usage,omitempty"`
 }
 
@@ -87,7 +90,7 @@ type Dependency struct {
 	Dependencies []string `json:"dependencies,omitempty"`
 }
 
-// Detail selects what the response to a batch contains besides outcomes and warnings.
+// Detail selects what the response to a batch contains besides each document's outcome and the warnings.
 type Detail string
 
 const (

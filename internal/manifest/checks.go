@@ -7,8 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// CheckProblems returns a problem for each rollout check whose method could never be called. If the set has a
-// deployment's package, that is used instead of the stored package.
+// CheckProblems validates the rollout checks of the set's deployments. A rollout check is a method of the class that a
+// rollout calls to test a new revision. The result has a problem for each check whose method could never be called. If
+// the set has a deployment's package, that is used instead of the stored package.
 func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, error) {
 	var problems []model.Problem
 	described := s.PackagesByName()

@@ -30,7 +30,7 @@ var (
 type SuspectedCredential struct {
 	// Path is KIND/NAME of the document, and Key the name of the variable.
 	Path, Key string
-	// IsStored means that the stored document or its package has this value already.
+	// IsStored means that the version of the document that is already stored has the same value.
 	IsStored bool
 }
 
@@ -154,9 +154,9 @@ func addCredentials(found map[variable]bool, functions []model.FunctionDeploymen
 	}
 }
 
-// sampleFor returns the functions of a package on which an override must be checked: those that it names, the
-// WebAssembly functions, and the first of the other containers. The override adds the same keys to all of those other
-// containers, and there may be thousands.
+// sampleFor returns those functions of a package on which an override must be checked for credentials: the functions
+// that the override names, the WebAssembly functions, and the first of the remaining container functions. One of the
+// remaining functions is enough, because the override adds the same keys to all of them, and there may be thousands.
 func sampleFor(o *model.EnvOverride, functions []model.FunctionDeploymentSpec) (sample []model.FunctionDeploymentSpec) {
 	first := true
 	for i := range functions {
@@ -185,8 +185,8 @@ func isCredential(key, value string) bool {
 // credentialStems holds a substring of each word that credentialWords matches.
 var credentialStems = []string{"PASS", "SECRET", "TOKEN", "CREDENTIAL", "KEY"}
 
-// hasCredentialStem is a quick pre-check that lets most keys skip the regular expressions, which cost more than the
-// rest of a write.
+// hasCredentialStem is a quick pre-check that lets most keys skip the regular expressions, which would take longer than
+// everything else in storing a document.
 func hasCredentialStem(key string) bool {
 	for i := range len(key) {
 		for _, stem := range credentialStems {

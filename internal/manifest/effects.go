@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Effects collects the side effects of writes to cluster documents, such as deployments that are added to a cluster or
-// leave it. It groups them by deployment, so that a thousand clusters take one line for each deployment. The zero value
-// is ready to use.
+// Effects collects the side effects of creating or changing clusters, such as deployments that are added to a cluster
+// or leave it. It groups them by deployment, so that Lines returns one line for each deployment even if a thousand
+// clusters change. The zero value is ready to use.
 type Effects struct {
 	// comes and leaves map each deployment to the clusters that it is added to, and to those that it leaves.
 	comes, leaves map[string][]string

@@ -79,7 +79,8 @@ func (e *FunctionChecker) give(pkg, function string) {
 	e.given[pkg+"/"+function] = true
 }
 
-// check records a function if it has no code. The path is its location in the document.
+// check records a function if it has no code. path and at are a format string and its arguments, which give the
+// function's location in the document.
 func (w *withoutCode) check(m model.Manifest, function string, config *model.ProvisionConfig, path string, at ...any) {
 	if hasCode(config) {
 		return
@@ -105,7 +106,8 @@ func (e *FunctionChecker) Problems() []model.Problem {
 	return problems
 }
 
-// left returns the functions without code for which no deployment supplies any.
+// left returns the functions in one that still have no code when the code that deployments supply is taken into
+// account.
 func (e *FunctionChecker) left(one withoutCode) (left []string) {
 	for _, function := range one.functions {
 		if one.kind != KindPackage || !e.given[one.name+"/"] && !e.given[one.name+"/"+function] {

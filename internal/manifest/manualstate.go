@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// KeptState describes a pause, cordon or drain that a user has set, and that an apply keeps although the file does not
-// have it.
+// KeptState describes a state that a user has set by command (a paused rollout, or a cordoned or draining cluster), and
+// that an apply keeps although the applied file does not have it.
 type KeptState struct {
 	Kind, Name string
 	// State is "paused", "cordoned" or "draining". UndoArgs holds the oprc-pm arguments that end that state.
@@ -19,11 +19,13 @@ func (k KeptState) String() string {
 	return fmt.Sprintf("stays %s, although the file does not say so; to undo that, run oprc-pm %s", k.State, k.UndoArgs)
 }
 
-// KeepManualState copies into the set the state that users have set by command: a pause, a cordon, a drain. Files
-// seldom contain these, and a user who applies a file again does not mean to undo what another user has set. Only the
-// commands resume and uncordon do that. A cluster's window and its automatically detected properties are kept too, and
-// so is a rollout's approval, which covers only its own revision. If a file keeps a deployment's rollback, the class
-// that the rollback restored is kept as well.
+// KeepManualState copies into the set the stored state that users have set by command: paused rollouts, and cordoned or
+// draining clusters. Files seldom contain this state, and a user who applies a file again does not mean to undo what
+// another user has set. Only the commands resume and uncordon do that.
+//
+// It also keeps a cluster's maintenance window and its automatically detected properties, and a user's approval of a
+// rollout beyond its canaries, which is valid only for the approved revision. If a deployment was rolled back and the
+// file keeps that rollback, the class definition that the rollback restored is kept as well.
 //
 // judge is called for each deployment with its current and desired state. If it returns an error, KeepManualState
 // stops.
@@ -71,8 +73,9 @@ func (s *Set) KeepManualState(ctx context.Context, c Stored, judge func(present,
 
 func paused(d model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paused }
 
-// RollbackNotice returns a notice that a deployment was rolled back, and therefore keeps that revision's functions
-// instead of following its package. It returns "" if the deployment was not rolled back.
+// RollbackNotice returns a notice for a deployment that was rolled back. The notice says that the deployment keeps the
+// functions of the revision that it returned to, instead of following its package. The result is "" if the deployment
+// was not rolled back.
 func RollbackNotice(d model.Deployment) string {
 	if d.PinnedTo() == 0 {
 		return ""
@@ -84,8 +87,8 @@ func RollbackNotice(d model.Deployment) string {
 	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's %s until its own file is applied again", d.PinnedTo(), kept)
 }
 
-// ChangeCollectionWarning returns a warning if an apply would stop the collection of a deployment's object changes, and
-// otherwise "". wanted is nil if the deployment is pruned.
+// ChangeCollectionWarning returns a warning if an apply would stop the control plane from collecting the changes to a
+// deployment's objects from its sites, and otherwise "". wanted is nil if the apply deletes the deployment.
 func ChangeCollectionWarning(present, wanted *model.Deployment) string {
 	const effect = ", so its changes are no longer collected; later writes stay at the sites"
 	switch {

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The kinds of likely mistakes in documents. A reason that is given to --allow begins with one of them.
+// The kinds of likely mistakes in documents. The server refuses such a mistake unless the user accepts it with the flag
+// --allow, whose values each begin with one of these kinds.
 const (
 	MistakeField      = "field"
 	MistakeImage      = "image"
@@ -79,8 +80,9 @@ func HasNoFunctionMistakes(p *model.Package) bool {
 	return true
 }
 
-// NewMistakes returns the mistakes that Problems and StoredProblems would report, except those that the stored
-// documents already have. A stored document that can't be read counts as missing.
+// NewMistakes returns the mistakes in the functions of the checked documents (those that Problems and StoredProblems
+// would report), except those that the stored versions of the documents already have. A stored document that can't be
+// read counts as missing.
 func (e *FunctionChecker) NewMistakes(ctx context.Context, c Stored) []model.Mistake {
 	var mistakes []model.Mistake
 	for _, one := range e.found {

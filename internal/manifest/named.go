@@ -26,7 +26,8 @@ type namedFunction struct {
 	path string
 	line int
 	// overridden is true if the function is named in env_overrides. A wrong name there only makes that override
-	// ineffective, and --strict has always accepted it, so it does not count as a mistake.
+	// ineffective, and validation has always accepted it, even with the flag --strict. So it is reported, but not as a
+	// mistake.
 	overridden bool
 	// bare is true if the deployment gives the function no Secret at all.
 	bare bool
@@ -64,8 +65,9 @@ func (n *namedFunctions) add(m model.Manifest) {
 
 func hasSecrets(f *model.Function) bool { return len(f.Secrets)+len(f.PullSecrets) > 0 }
 
-// isBare reports whether a container function that a deployment lists gets no Secrets, not even from an override. It is
-// false for a deployment that was rolled back, where that is intended.
+// isBare reports whether a container function that a deployment lists gets no Kubernetes Secrets, not even from an
+// override. It is false for a deployment that was rolled back, because such a deployment is meant to keep the functions
+// of an earlier revision as they were.
 func isBare(d *model.Deployment, f model.FunctionDeploymentSpec) bool {
 	for _, override := range d.EnvOverrides {
 		if override.Apply([]model.FunctionDeploymentSpec{f})[0].HasSecrets() {
@@ -83,8 +85,9 @@ func keysOf(p *model.Package) functionKeys {
 	return keys
 }
 
-// problems reports the functions that their package does not define, and those for which a deployment drops the Secrets
-// that the package gives them. It skips packages that are not in defined.
+// problems reports two things about the functions that deployments name: that the package does not define the function,
+// or that the deployment's version of the function lacks the Secrets that the package gives it. It skips packages that
+// are not in defined.
 func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Problem {
 	var problems []model.Problem
 	for _, one := range n.named {
@@ -115,8 +118,8 @@ func (one namedFunction) undefined(known functionKeys, earlier int) string {
 	return message
 }
 
-// StoredProblems returns the problems that involve stored packages that are not in the documents.
-// It skips packages that the caller may not read.
+// StoredProblems checks the deployments whose package is not among the added documents against the stored package, and
+// returns the problems with the functions that they name. It skips packages that the caller may not read.
 func (e *FunctionChecker) StoredProblems(ctx context.Context, c Stored) []model.Problem {
 	stored := map[string]functionKeys{}
 	asked := map[string]bool{}
@@ -132,8 +135,8 @@ func (e *FunctionChecker) StoredProblems(ctx context.Context, c Stored) []model.
 	return e.named.problems(stored)
 }
 
-// HasProblemsWith reports whether the deployments name a function that p does not define, or drop the Secrets of one of
-// p's functions.
+// HasProblemsWith reports whether a deployment in the added documents names a function that p does not define, or drops
+// the Secrets of one of p's functions.
 func (e *FunctionChecker) HasProblemsWith(p *model.Package) bool {
 	return len(e.named.problems(map[string]functionKeys{p.Name: keysOf(p)})) > 0
 }

@@ -37,8 +37,8 @@ func (t *Targets) Has(name string) bool {
 	return has
 }
 
-// MayFillShortfall reports whether these clusters may make up for what is missing in a plan that was made without them.
-// unknown lists the environments that the plan did not find.
+// MayFillShortfall is for a deployment whose plan found too few clusters. It reports whether the clusters in t, which
+// the plan did not know, may supply the missing ones. unknown lists the environments that the plan did not find.
 func (t *Targets) MayFillShortfall(unknown []string) bool {
 	return len(t.names) > 0 && (len(unknown) == 0 || slices.ContainsFunc(unknown, t.Has))
 }

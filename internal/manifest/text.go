@@ -33,8 +33,8 @@ func DiffOf[T any](names [2]string, stored []byte, wanted T, parse func([]byte) 
 	return Diff(names[0], names[1], before, after), err
 }
 
-// EncodeCluster is like model.EncodeCluster, but omits the cluster's manager and previous window, which the server
-// sets.
+// EncodeCluster is like model.EncodeCluster, but omits ManagedBy and PreviousWindow, which the server sets and users
+// don't.
 func EncodeCluster(c model.Cluster) ([]byte, error) {
 	c.ManagedBy, c.PreviousWindow = "", ""
 	return model.EncodeCluster(c)

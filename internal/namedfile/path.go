@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// The functions here avoid filepath.Clean and Join on paths with "..", which those remove lexically. After a symbolic
-// link to a directory, that gives a different file than the one that the operating system would open.
+// The functions here avoid filepath.Clean and filepath.Join on paths that contain "..", because both remove ".."
+// lexically. If ".." follows a symbolic link to a directory, the result is a different file than the one that the
+// operating system would open.
 
 // Join returns the path of name in a directory. Unlike filepath.Join, it keeps every ".." for the operating system to
 // resolve.

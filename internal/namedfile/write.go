@@ -158,8 +158,8 @@ func writePart(target string, perm fs.FileMode, write func(io.Writer) error) (st
 	return part, nil
 }
 
-// takeAttributes gives part the permissions and the owner of the file that it will replace. If that
-// fails, or the file has hard links, it returns false, and the file must not be replaced.
+// takeAttributes gives the new file part the permissions and the owner of the existing file, which there describes. If
+// that fails, or the existing file has hard links, it returns false, and part must not be renamed over that file.
 func takeAttributes(part string, there fs.FileInfo) bool {
 	old, ok := there.Sys().(*syscall.Stat_t)
 	if !ok || old.Nlink > 1 {
@@ -175,7 +175,8 @@ func takeAttributes(part string, there fs.FileInfo) bool {
 	return os.Chmod(part, there.Mode()) == nil
 }
 
-// copyInto replaces only the content of a file.
+// copyInto overwrites the content of the file target with that of the file part. target keeps its links, permissions
+// and owner.
 func copyInto(target, part string) error {
 	in, err := os.Open(part) //nolint:gosec // made here
 	if err != nil {

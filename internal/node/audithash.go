@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// auditHashInterval is how often this node sends the newest hash of its audit log to the
-	// control plane, if the hash changed. It also sends the last hash of each file.
+	// auditHashInterval is how often this node stores the newest hash of its audit log in the control plane, if the
+	// hash has changed. The node also stores the last hash of each audit log file when that file is finished.
 	auditHashInterval = time.Hour
 	// auditHashRetry is the delay before the first attempt, and before a retry.
 	auditHashRetry = time.Minute
@@ -34,7 +34,8 @@ func (s *Service) recordAuditHashes(ctx context.Context) {
 		if head.Sequence > told {
 			command := storage.RecordAuditHash{Node: s.cfg.Cluster.NodeName, Sequence: head.Sequence, Hash: head.Hash}
 			if _, err := s.backend.store.Apply(ctx, storage.Request{Command: command}); err != nil {
-				// Access control may not be set up yet.
+				// This is logged only at debug level, because the write is expected to fail until access control has
+				// been set up.
 				s.logger.Debug("the cluster does not know the newest hash of the audit record", "err", err)
 				pause = auditHashRetry
 			} else {

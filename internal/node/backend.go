@@ -14,16 +14,19 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// backend is an open store, plus the driver features that the program needs beyond storage.Store.
+// backend is an open store, plus the features of its storage driver (Raft, etcd or memory) that the program needs
+// beyond storage.Store.
 type backend struct {
 	store   storage.Store
 	members func(ctx context.Context) ([]storage.Member, error)
-	// allUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	// allUpgraded returns an error that names the nodes that still run the previous release, if there are any. The
+	// field is nil if the driver has no other nodes.
 	allUpgraded func() error
 	// peers returns the other nodes with which modules are exchanged, and whether this node is a voter. See
 	// modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
-	// otherNodes returns the ids of the other nodes. It must not block, and is nil if there can't be any.
+	// otherNodes returns the ids of the other nodes, and must not block. The field is nil if the driver has no other
+	// nodes.
 	otherNodes func() []string
 	// dialSites and acceptSites open and accept the connections that relay requests for sites between nodes. They are
 	// Dial and Accept of hub.Deps.
@@ -35,21 +38,21 @@ type backend struct {
 	left  <-chan struct{}
 	// reconfigure applies reloadable settings; it is nil if the driver has none.
 	reconfigure func(config.Config)
-	// certificateWarning returns a warning if the driver's certificate for traffic between nodes expires soon. It is
-	// nil if the driver has no such certificate.
+	// certificateWarning returns a warning if the driver's certificate for traffic between nodes expires soon. The
+	// field is nil if the driver has no such certificate.
 	certificateWarning func() string
 	// handOver transfers leadership, if this node is the leader and another node can take over.
 	handOver func(ctx context.Context) error
 	// inspect forwards a diagnostic request to another node; it is nil if the driver can't reach other nodes.
 	inspect func(ctx context.Context, node string, question []byte) ([]byte, error)
-	// close stops the driver; ctx limits only the optional, graceful steps. closing reports what
-	// close is waiting for; it is nil if closing is always quick.
+	// close stops the driver; ctx limits only the optional, graceful steps. closing reports what close is waiting for.
+	// The field closing is nil if the driver always stops quickly.
 	close   func(ctx context.Context) error
 	closing func() string
 	// faulted is closed when the driver has stopped itself; fault returns the reason.
 	faulted <-chan struct{}
 	fault   func() error
-	// tempDir returns a directory for temporary files; nil means the system default.
+	// tempDir returns a directory for temporary files. If the field is nil, the system's default is used.
 	tempDir func() (string, error)
 	// clusterAddr and gossipAddr are where other nodes reach this one. They are empty for drivers other than Raft.
 	clusterAddr, gossipAddr string

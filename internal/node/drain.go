@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// drain keeps serving for a while after the stop signal, because load balancers and Kubernetes
-// learn of the shutdown late and still send new connections. The node reports not ready, transfers
-// leadership, and closes each client's connection after the response. A second stop signal, or a
-// fault, cuts the delay short.
+// drain keeps serving for the given delay after the stop signal, because load balancers and Kubernetes learn of the
+// shutdown late and still send new connections. Meanwhile the node reports not ready, transfers leadership, and closes
+// each client's connection after the response. A second stop signal, or a fatal error of the node, cuts the delay
+// short.
 func (s *Service) drain(delay time.Duration) {
 	if delay <= 0 {
 		return

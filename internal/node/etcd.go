@@ -124,10 +124,11 @@ type etcdPeers struct {
 	client *http.Client
 }
 
-// peerTimeout limits the request for another node's applied index and digest.
+// peerTimeout limits the request with which this node asks another for its applied index and the digest of its state.
 const peerTimeout = time.Second
 
-// members returns the nodes that hold a lease. None of them is a voter: only etcd's servers vote.
+// members returns the running nodes, which are those that hold a lease in etcd. None of them is a voter: only etcd's
+// servers vote.
 func (p *etcdPeers) members(ctx context.Context) ([]storage.Member, error) {
 	nodes, leader := p.store.Nodes()
 	own := p.store.Status()

@@ -17,15 +17,16 @@ import (
 )
 
 const (
-	// grantsInterval is how often the leader reads auth.grants_file.
+	// grantsInterval is how often the leader reads the file that the setting auth.grants_file names. The file lists
+	// grants, which give roles to users and groups.
 	grantsInterval = 10 * time.Second
 	// grantsSettle is how long new content of the grants file must stay unchanged before it is used.
 	grantsSettle = time.Second
 )
 
-// readSettled reads a file that another process may be writing. If the content differs from known,
-// it rereads the file until the content is stable: a half-written list is still valid, and its
-// missing grants would be revoked.
+// readSettled reads a file that another process may be writing. If the content differs from known, it rereads the file
+// until the content is stable. A half-written grants file may still be valid, and applying it would revoke the grants
+// that it lacks.
 func readSettled(ctx context.Context, path string, known []byte) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	for err == nil && (known == nil || !bytes.Equal(data, known)) {
@@ -78,8 +79,8 @@ func (s *Service) warnNoAdmin(ctx context.Context) {
 	}
 	held, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsAccess)
 	if err == nil && !held {
-		// The message suggests a restore first, because a backup's tokens can no longer be restored once a first admin
-		// has been created.
+		// The message suggests a restore first, because the access tokens in a backup can no longer be restored once a
+		// first admin has been created.
 		s.logger.Warn("no admin exists yet, so every request is refused: restore a backup if there is one, or else make an admin, on this machine",
 			"restore", "oprc-pm cluster snapshot restore FILE --data-dir "+shell.Quote(s.cfg.Cluster.DataDir),
 			"make_admin", "oprc-pm access init --data-dir "+shell.Quote(s.cfg.Cluster.DataDir))

@@ -55,7 +55,7 @@ func (a *secureAPI) close() error {
 	return a.Close()
 }
 
-// warnings returns warnings about the TLS listener, for operators.
+// warnings returns a warning for operators if a certificate of the TLS listener expires soon.
 func (a *secureAPI) warnings() []string {
 	if a == nil {
 		return nil

@@ -96,8 +96,8 @@ func (s *Service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-// reportParts returns the files of a node's diagnostic report. Metrics are sampled at the start and near the end, so
-// that time passes between the two samples.
+// reportParts returns the files of a node's diagnostic report. span is how long the CPU profile runs. Metrics are
+// sampled at the start and near the end, so that the two samples show how they change over time.
 func (s *Service) reportParts(span time.Duration) []diagnosis.Part {
 	cfg := s.Settings()
 	metrics := func(_ context.Context, w io.Writer) error { s.writeMetrics(w); return nil }

@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	// lockMargin is added to the shutdown timeout when a node waits for its previous process to release the data
-	// directory. A process that was asked to stop has exited by then, so one that still runs is not going to stop.
+	// lockMargin applies when a restarted node waits for its previous process to release the data directory. The node
+	// waits for the shutdown timeout plus lockMargin. A process that was asked to stop has exited by then, so one that
+	// still runs is not going to stop.
 	lockMargin = 5 * time.Second
-	// portMargin is how long a port may stay in use after the data directory is free. A killed process releases the
-	// directory's lock and the port one after the other.
+	// portMargin is how long a starting node keeps retrying a port that is in use, once no other process holds the data
+	// directory. A killed process releases the directory's lock and the port one after the other.
 	portMargin = 300 * time.Millisecond
 	// portInterval is the time between two attempts to open a port that is in use.
 	portInterval = 20 * time.Millisecond
@@ -66,9 +67,9 @@ func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen
 	return listener, err
 }
 
-// listenAPI opens the port of the API. SERVER_HOST may name a Kubernetes service or another address
-// that is not local, because legacy package managers used it only in URLs. In that case the node
-// listens on all addresses.
+// listenAPI opens the port of the API. The host may come from the environment variable SERVER_HOST, which may name a
+// Kubernetes Service or another address that is not local, because legacy package managers used it only in URLs. In
+// that case the node listens on all addresses.
 func listenAPI(ctx context.Context, network Network, c config.Server, logger *slog.Logger) (net.Listener, error) {
 	listener, err := ListenOn(ctx, network, c.HTTPAddr)
 	host, port, splitErr := net.SplitHostPort(c.HTTPAddr)

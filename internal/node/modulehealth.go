@@ -12,7 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// fullPercent is the share of scripts.artifact_max_bytes at which a node warns.
+// fullPercent is the percentage of the setting scripts.artifact_max_bytes that a node's WebAssembly modules may use
+// before the node warns.
 const fullPercent = 80
 
 // exposeModules registers the gauges about this node's modules.
@@ -41,8 +42,8 @@ func (s *Service) moduleSpaceWarning() string {
 	return fmt.Sprintf("its modules take %d of the %d bytes that scripts.artifact_max_bytes allows; raise that setting, or run oprc-pm cluster prune-modules", used, limit)
 }
 
-// pruneModules removes this node's modules that no stored document refers to. The read is linearizable, because a node
-// that is behind would remove the module of a new document.
+// pruneModules removes this node's modules that nothing in the store refers to. The read is linearizable, because a
+// node that is behind would otherwise remove a module that a new package or deployment needs.
 func (s *Service) pruneModules(ctx context.Context, dryRun bool) ([]byte, error) {
 	names, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Linearizable}, modules.ReadReferences)
 	if err != nil {

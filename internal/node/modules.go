@@ -27,8 +27,8 @@ func modulesConfig(c config.Config, earlierDir string) modules.Config {
 		return cfg
 	}
 	folder, earlier := modules.FolderUnder(c.Cluster.DataDir), modules.FolderUnder(earlierDir)
-	// Only Raft needs a data directory that lasts. Other nodes may have their volume at the earlier
-	// default.
+	// Only the Raft driver needs a persistent data directory. With another driver, the node's persistent volume may be
+	// mounted at earlierDir instead, so if that directory exists, store new modules there.
 	if _, err := os.Stat(earlierDir); err == nil && c.Storage.Type != config.StorageRaft {
 		folder, earlier = earlier, folder
 	}
@@ -47,8 +47,9 @@ func (s *Service) newModules() *modules.Store {
 	})
 }
 
-// checkModuleURLs returns an error if it is not safe to put this node's module URLs into documents, for example because
-// each node would give a module a different URL.
+// checkModuleURLs returns an error if the module URLs that this node generates must not be stored in packages. That is
+// so if there are other nodes and no common base URL is configured, because each node would then give a module a
+// different URL.
 func (s *Service) checkModuleURLs() error {
 	if s.cfg.Scripts.ArtifactBaseURL == "" && !s.modules.HasNoPeers() {
 		return model.Errorf(model.CodeFailedPrecondition, "each node would give the module another URL, and a changed URL ends the data grid: "+
@@ -67,8 +68,9 @@ func raftPeers(node *cluster.Node) ([]modules.Peer, bool) {
 	return peers, voter
 }
 
-// etcdModulePeers returns the other nodes that share this node's etcd. They are not voters and have no cluster port, so
-// a module counts as stored as soon as this node has it.
+// etcdModulePeers returns the other nodes that share this node's etcd. They have no port for traffic between nodes, so
+// modules are downloaded from their API. None of them is marked as a voter, so a module counts as stored as soon as
+// this node has it.
 func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
 	nodes, _ := store.Nodes()
 	own := store.Status().NodeID
@@ -82,7 +84,7 @@ func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
 	return peers, true
 }
 
-// downloadTimeout limits the download of a module from a node that does not serve modules on the cluster port.
+// downloadTimeout limits the download of a module from the API of another node.
 const downloadTimeout = 30 * time.Second
 
 // download fetches a module from the API of another node.

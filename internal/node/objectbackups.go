@@ -32,8 +32,9 @@ func (s *Service) newArchive(destinations []backup.Destination) *backup.Archive 
 	return archive
 }
 
-// newSharing sets up the check that all nodes share the same backup destination. Once they are found to, wake is called
-// for each deployment with a volume, whose default backups may have waited for that.
+// newSharing sets up the check that all nodes share the same backup destination. A deployment with a volume gets
+// backups by default, but those may wait for this check. So once the check succeeds, wake is called with the key of
+// each deployment that has a volume.
 func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *backup.SharedDestinationCheck {
 	return &backup.SharedDestinationCheck{
 		Archive: archive,
@@ -59,7 +60,8 @@ func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *ba
 	}
 }
 
-// newScheduler connects the scheduled backups of objects with the data grids and with the dispatcher.
+// newScheduler creates the scheduler for backups of objects. The scheduler reads the objects from the data grids, and
+// asks the orchestrator to reconcile a deployment when its backup status changes.
 func (s *Service) newScheduler(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *backup.Scheduler {
 	return backup.NewScheduler(backup.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, OnReportChanged: orchestrator.QueueReconcile, Metrics: set,
@@ -67,7 +69,8 @@ func (s *Service) newScheduler(archive *backup.Archive, inv *inventory.Inventory
 	})
 }
 
-// newRestorer connects the restores of objects with the clusters, their data grids and the dispatcher.
+// newRestorer creates the component that restores objects from backups, and connects it to the clusters, their data
+// grids and the orchestrator.
 func (s *Service) newRestorer(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *restore.Restorer {
 	return &restore.Restorer{
 		Archive: archive, Clusters: clusters, IsOffline: offlineIn(inv), Grids: s.grids, OnChange: orchestrator.QueueReconcile, OnBackup: s.noteObjectBackup,

@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// listenOwner creates the Unix socket that gives the owner of the data directory admin rights. If that fails while
-// access control is neither enforced nor observed, the node starts without the socket, and the listener is nil.
+// listenOwner creates the Unix socket that gives the owner of the data directory admin rights. A failure is an error
+// only if auth.mode is observe or enforce. In other modes, the node starts without the socket, and the returned
+// listener is nil.
 func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 	dir, needed := c.Cluster.DataDir, c.Auth.Mode == config.AuthObserve || c.Auth.Mode == config.AuthEnforce
 	if _, err := os.Stat(dir); err != nil && !needed {

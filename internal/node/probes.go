@@ -15,9 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// probesPort serves metrics and health probes on observability.metrics_port. A failure to open it never keeps a node
-// from starting, because the environment variable for that port may be meant for another program, or be shared by
-// several nodes on one machine.
+// probesPort serves metrics and health probes on observability.metrics_port. A failure to open that port never keeps a
+// node from starting. The port number can come from an environment variable, which may be meant for another program, or
+// be shared by several nodes on one machine.
 type probesPort struct {
 	server *httpapi.Probes
 	stop   context.CancelFunc

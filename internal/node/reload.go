@@ -26,8 +26,8 @@ func NewReloader(cfg config.Config, log *Log, read func() (config.Config, error)
 	return &Reloader{now: cfg, log: log, read: read}
 }
 
-// Reload applies the reloadable settings, or none if any setting is invalid. Certificate, key and
-// token files need no signal: they are reread when they change.
+// Reload reads the settings again and applies the reloadable ones, or none if any setting is invalid. Certificate, key
+// and token files need no Reload: they are reread when they change.
 func (r *Reloader) Reload() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,8 +59,8 @@ func (r *Reloader) Reload() {
 	}
 }
 
-// usable reads the settings. It refuses settings that a start would refuse, and reloadable settings
-// that conflict with those that change only at a restart.
+// usable reads the settings again and validates them. It returns an error if a node could not start with them, or if
+// the new reloadable settings conflict with the current values of settings that change only at a restart.
 func (r *Reloader) usable() (config.Config, error) {
 	fresh, err := r.read()
 	if err != nil {

@@ -51,8 +51,9 @@ type Deps struct {
 	// Network is used for the API's plain HTTP port and for the calls to clusters. If it is nil, they use the machine's
 	// network, as all other ports and calls do.
 	Network Network
-	// InProcessSites lists the clusters whose agents run in the node's own process. A new leader briefly waits for them
-	// to connect, because a backup or a check that is due would otherwise fail with a Warning.
+	// InProcessSites lists the clusters whose agents run in the node's own process. A new leader briefly waits for
+	// these agents to connect, because a backup or a check that is due at such a site would otherwise fail and cause a
+	// Warning event.
 	InProcessSites []string
 }
 
@@ -418,8 +419,8 @@ func (s *Service) stopWithin(timeout time.Duration) error {
 		case <-impatience.C:
 			s.logger.Warn("still stopping", "waits_for", s.waitsFor())
 		case <-deadline.Done():
-			// The caller now exits the process, which also stops whatever hangs. That is safe, because acknowledged
-			// writes are on disk. The error names what did not stop.
+			// The timeout has passed. After this return, the caller exits the process, which also stops whatever hangs.
+			// That is safe, because acknowledged writes are on disk. The error names what did not stop.
 			return fmt.Errorf("the node did not stop within %v: it waited for %s", timeout, s.waitsFor())
 		}
 	}

@@ -66,7 +66,8 @@ func CRMConfig(c config.Config) (crm.Config, error) {
 	if err := cc.Validate(); err != nil {
 		return crm.Config{}, config.Unusablef("crm: %v", err)
 	}
-	// These clusters are registered with the control plane, so they must pass its validation too.
+	// The leader stores the configured clusters in the control plane, so they must also pass the validation for stored
+	// clusters.
 	for _, cluster := range cc.LocalClusters() {
 		if problems := cluster.Validate(); len(problems) > 0 {
 			return crm.Config{}, config.Unusablef("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
@@ -109,8 +110,8 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 	return one
 }
 
-// ControlConfig returns the orchestration settings that this node uses as leader. local lists the
-// clusters that it registers.
+// ControlConfig returns the orchestration settings that this node uses as leader. local lists the clusters in the
+// node's configuration, which the leader stores in the control plane.
 func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc := control.DefaultConfig()
 	cc.LocalClusters = local
@@ -176,8 +177,9 @@ func advertisedHost(c config.Config) string {
 	return "127.0.0.1"
 }
 
-// artifactBase returns the URL from which units fetch modules: the configured one, else the host in
-// SERVER_HOST (as the platform does), else this node.
+// artifactBase returns the base URL from which units fetch WebAssembly modules. It is scripts.artifact_base_url if that
+// is set. Otherwise it is this node's API at the address advertised, with the host replaced by that in the environment
+// variable SERVER_HOST if there is one, as the platform does.
 func artifactBase(c config.Config, advertised string) string {
 	if c.Scripts.ArtifactBaseURL != "" {
 		return c.Scripts.ArtifactBaseURL

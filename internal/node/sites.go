@@ -49,16 +49,17 @@ func certificatesIn(file *secretfile.File) string {
 	return string(all)
 }
 
-// serveSites serves another node's connection to the hub.
+// serveSites serves a connection through which another node sends requests to the sites whose agents are connected to
+// this node.
 func (s *Service) serveSites(conn net.Conn) {
 	if s.up.Load() {
 		s.hub.ServeRelay(conn)
 	}
 }
 
-// ownModule returns the id of the module at url if the control plane serves it, and otherwise "". It implements
-// crm.SiteAccess.StoredModuleID. It also accepts a URL with another base if this node has the module, because a stored URL may
-// date from before a change of the base URL.
+// ownModule returns the id of the WebAssembly module at url if the control plane serves that module, and otherwise "".
+// It implements crm.SiteAccess.StoredModuleID. A URL that does not begin with the current base URL for modules is
+// accepted too if this node has the module, because the URL may have been stored before the base URL was changed.
 func (s *Service) ownModule(url string) string {
 	id, own := modules.IDUnderBaseURL(artifactBase(s.cfg, s.advertised), url)
 	if !own {
@@ -71,7 +72,8 @@ func (s *Service) ownModule(url string) string {
 	return id
 }
 
-// etcdRelay connects the hubs of the nodes that share an etcd.
+// etcdRelay opens and accepts the connections over which nodes that share an etcd relay requests for sites to each
+// other.
 type etcdRelay struct {
 	store *etcd.Store
 	key   *hub.PeerKey
@@ -93,5 +95,5 @@ func (r etcdRelay) accept(conn net.Conn, key string) (net.Conn, error) {
 	})
 }
 
-// agentImage returns the current value of the setting agents.image, for crm.Sites.AgentImage.
+// agentImage returns the current value of the setting agents.image, for crm.SiteAccess.AgentImage.
 func (s *Service) agentImage() string { return s.live.Load().Agents.Image }

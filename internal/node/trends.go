@@ -23,8 +23,8 @@ func (s *Service) sampleTrends(ctx context.Context, inv *inventory.Inventory) {
 	}
 }
 
-// countedStore wraps the store to count the writes of the leader's orchestration for the node's trends. The API counts
-// its own writes.
+// countedStore wraps the store to count the writes that the leader's orchestration makes, for the node's history of the
+// last hour. The API counts its own writes.
 type countedStore struct {
 	storage.Store
 	trends *trend.Recorder

@@ -15,9 +15,9 @@ import (
 // vitalsInterval is how often a follower fetches the sites' vitals (disk usage, evictions and images) from the leader.
 const vitalsInterval = 15 * time.Second
 
-// followVitals periodically copies the sites' vitals from the leader, so that a follower can show them although they
-// are not in the replicated state. If the follower can't ask the leader, as with the etcd driver, it shows the vitals
-// that were stored with the last change of a site's health.
+// followVitals periodically copies the sites' vitals from the leader, so that a follower can show current values
+// although the replicated state does not have them. If the follower can't ask the leader, as with the etcd driver, it
+// shows older values: those that were stored when the site's health last changed.
 func (s *Service) followVitals(ctx context.Context, inv *inventory.Inventory) {
 	isSite := func(c model.ClusterInfo) bool { return c.Health.Agent != nil }
 	for wait.For(ctx, vitalsInterval) {

@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// warningCheckInterval is how often a node checks its own warnings. A warning becomes an event only if two checks in a
-// row find it, because a node briefly lacks each new module.
+// warningCheckInterval is how often a node checks its own warnings. A warning is recorded as an event only if two
+// checks in a row find it. That avoids false alarms, because a node briefly lacks each new WebAssembly module until it
+// has fetched it.
 const warningCheckInterval = 5 * time.Second
 
 // watchWarnings records an event when a warning about this node's modules or certificates appears, and another when it

@@ -57,14 +57,14 @@ type ChangeRead struct {
 	Grid CachedGrid
 
 	// The remaining fields are results. ReachedPosition is the position after the changes. WriteMarker and VolumeID
-	// come from the tunnel.GuardReport that the guard sent before the read; WriteMarker changes whenever the data grid
-	// writes.
+	// come from the tunnel.GuardReport that the guard (a sidecar in the data grid's pod) sent before the read.
+	// WriteMarker changes whenever the data grid writes.
 	ReachedPosition       Position
 	WriteMarker, VolumeID string
 }
 
-// CachedGrid is a data grid that a read of changes has looked up. It stays valid as long as the unit record has the
-// same GridPod, that is, until the data grid restarts.
+// CachedGrid is a data grid that an earlier read of changes has looked up. It stays valid as long as the unit's status
+// names the same GridPod, that is, until the data grid restarts.
 type CachedGrid struct {
 	model.RunningGrid
 	GridPod string
@@ -75,7 +75,7 @@ var (
 	// ErrEpochEnded means that the volume's write history does not continue from the requested position, because the
 	// volume is new or was rolled back to an older state.
 	ErrEpochEnded = model.Errorf(model.CodeConflict, "the volume has another history")
-	// ErrChangesUnsupported means that the site has no guard that can read changes.
+	// ErrChangesUnsupported means that the site's data grid has no guard sidecar that can read changes.
 	ErrChangesUnsupported = model.Errorf(model.CodeFailedPrecondition,
 		"that needs a class on a volume, with a guard that serves its objects; upgrade the agent, and run oprc-pm rollout restart --if-due")
 )

@@ -77,7 +77,8 @@ func (e *Exporter) ExportPartition(ctx context.Context, collection string, parti
 	ctx, cancel := context.WithCancel(ctx)
 	group, ctx := errgroup.WithContext(ctx)
 	defer func() { cancel(); _ = group.Wait() }()
-	// The queue keeps the order, and bounds both the calls and the objects that wait in memory.
+	// The queue keeps the objects in id order. Its capacity limits both the concurrent calls to the data grid and the
+	// objects that wait in memory.
 	queue := make(chan *reading, inFlight-2)
 	group.Go(func() error {
 		defer close(queue)
@@ -114,9 +115,9 @@ type idPage struct {
 	last bool
 }
 
-// advance skips the id of the previous reading, if there is one, and fetches further pages as needed. Afterwards, rest
-// is empty only at the end of the listing. The id may occur several times, because a data grid lists an id again if
-// another id consists of that id, a zero byte, and more.
+// advance skips the id of previous, the object whose read was started last (nil at first), and fetches further pages as
+// needed. Afterwards, rest is empty only at the end of the listing. The id may occur several times, because a data grid
+// lists an id again if another id consists of that id, a zero byte, and more.
 func (p *idPage) advance(ctx context.Context, pages <-chan idPage, previous *reading) error {
 	for {
 		for previous != nil && len(p.rest) > 0 && p.rest[0].ID == previous.id {

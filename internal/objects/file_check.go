@@ -69,8 +69,9 @@ func CheckFileWith(file io.Reader, target []model.ObjectCollection, check func(m
 	}
 }
 
-// targetOf returns the index in target of the collection that a line names. The collections of an
-// export are paired in order if the target has none of their names, and by name otherwise.
+// targetOf returns the index in target of the collection that a line of the file names. If the file is an export and
+// target has none of its collection names, the export's n-th collection maps to the n-th of target. Otherwise
+// collections are matched by name.
 func targetOf(name string, header *Header, target []model.ObjectCollection) (int, error) {
 	index := func(name string) int {
 		return slices.IndexFunc(target, func(c model.ObjectCollection) bool { return c.Name == name })

@@ -37,8 +37,9 @@ func (r *Reader) Header() *Header { return r.header }
 // the end of a whole file. A fault of the file has the code invalid, and its message names the line.
 func (r *Reader) Next() (model.Object, error) { return r.next(0) }
 
-// next is like Next, but saves parsing: it returns an empty object for each line in Writer's format that is shorter
-// than skipBelow bytes, unless the object is marked (see model.Object.IsMarked).
+// next is like Next, but avoids parsing where it can: it returns an empty object for each line in Writer's format that
+// is shorter than skipBelow bytes. It always parses the line of an object that the data grid's API can't show (see
+// model.Object.IsMarked).
 func (r *Reader) next(skipBelow int) (model.Object, error) {
 	for {
 		text, at, err := r.split.next()
@@ -78,8 +79,8 @@ func (r *Reader) end() error {
 	return io.EOF
 }
 
-// readOther reads the first or the last line of an export. For anything else, it reports why the
-// text is no object.
+// readOther handles text that did not parse as an object; noObject is that parse error. If the text is the first or the
+// last line of an export, readOther processes it. Otherwise it returns noObject with the line number.
 func (r *Reader) readOther(text []byte, at place, noObject error) error {
 	var other struct {
 		ID      json.RawMessage `json:"id"`

@@ -133,8 +133,8 @@ func (g Gateway) list(ctx context.Context, p Partition, cursor string) (ids []st
 	return ids, list.Next, nil
 }
 
-// read returns an object without its address and with sorted members, so that equal objects have
-// equal bytes. It returns nil if the object does not exist.
+// read returns an object's JSON without its "metadata" member, which says where the object is stored, and with sorted
+// members, so that equal objects have equal bytes. It returns nil if the object does not exist.
 func (g Gateway) read(ctx context.Context, path string) ([]byte, error) {
 	answer, err := g.call(ctx, http.MethodGet, path, nil)
 	if errors.Is(err, errNotFound) {

@@ -51,8 +51,8 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 			group.Go(func() error {
 				outcome, cause := g.copyOne(ctx, from, to, id, overwrite)
 				if cause != nil {
-					// The status can't tell an outage from the refusal of one object: a gateway
-					// may answer a large one with 413, with 502, or by closing the connection.
+					// Probe both partitions, because the HTTP status can't tell an outage from the refusal of one
+					// object: a gateway may answer a large object with 413, with 502, or by closing the connection.
 					for _, p := range []Partition{from, to} {
 						if err := g.probe(ctx, p); err != nil {
 							return err

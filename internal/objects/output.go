@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// BaseExports returns fresh readers of earlier exports, the newest first. An export through a guard copies unchanged
-// lines from them instead of transferring those lines again. A truncated or unrelated earlier export is harmless: it
-// only makes the transfer larger.
+// BaseExports returns fresh readers of earlier exports, the newest first. An export through a guard (a sidecar in the
+// data grid's pod) copies unchanged lines from them instead of transferring those lines again. A truncated or unrelated
+// earlier export is harmless: it only makes the transfer larger.
 type BaseExports func() []io.Reader
 
 // Output receives the export for a backup, and has callbacks that report on the export. Only Writer is required.
@@ -24,8 +24,8 @@ type Output struct {
 	// OnFallback is called, with the cause, if the data grid has a guard but the export has to list the objects through
 	// the data grid's API instead.
 	OnFallback func(why error)
-	// OnPosition is called with the export's position in the volume's write history. The position's epoch is empty if
-	// no changes are collected from the volume.
+	// OnPosition is called with the export's position in the write history of the data grid's volume. Position.Epoch,
+	// the id of that history, is empty if no changes are collected from the volume.
 	OnPosition func(Position)
 	// OnVolumeID is called with the volume id that the guard has reported, if there is one.
 	OnVolumeID func(id string)

@@ -18,7 +18,8 @@ const fillBytes = 1 << 20
 var ErrNotWritten = errors.New("an object was not written")
 
 // IsUnwritableViaAPI reports whether the data grid's API cannot write an object, because of its id or its size. A
-// restore must spool such an object on the volume, and add it directly to the data grid's files.
+// restore must put such an object in a temporary area of the data grid's volume, and later add it directly to the data
+// grid's files.
 func IsUnwritableViaAPI(o model.Object) bool {
 	return o.IsMarked() || (&importing{Object: o}).measure() != nil
 }

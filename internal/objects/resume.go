@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A load balancer may close a site's tunnel as often as every 30 seconds, and the agent then reconnects at once. A
-// transfer that takes longer must therefore continue where it was interrupted.
+// A site's agent connects to the control plane through a tunnel. A load balancer may close that tunnel as often as
+// every 30 seconds, and the agent then reconnects at once. A transfer that takes longer must therefore continue where
+// it was interrupted.
 
 const (
 	// resumeTimeout is how long calls are retried while they keep failing for lack of a connection. An agent tries to
@@ -50,7 +51,8 @@ type resuming struct {
 	// mu guards the fields below.
 	mu    sync.Mutex
 	shard Shard
-	// isBroken means that the connection of shard has ended. giveUpAt is zero if the last call got an answer.
+	// isBroken means that the connection of shard has ended. giveUpAt is when to stop retrying; it is zero if the last
+	// call got an answer.
 	isBroken bool
 	giveUpAt time.Time
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// cluster is a simulated cluster with its CRM. It accepts every unit and reports it as running some
-// time later.
+// cluster is a simulated cluster with its CRM, for a rehearsal (a trial of a change on a simulated fleet). It accepts
+// every unit and reports it as running some time later.
 type cluster struct {
 	name string
 	// toRunning is the fleet's startup time for units, in nanoseconds.
@@ -47,8 +47,8 @@ type unit struct {
 	grid string
 }
 
-// newCluster returns a cluster that keeps its recorded health. If health is nil, the cluster was
-// never probed and is assumed to be healthy.
+// newCluster returns a simulated cluster that reports the health that was recorded for the real one. If health is nil,
+// the real cluster was never probed, and the simulated one is healthy.
 func newCluster(name string, health *model.ClusterHealth, toRunning *atomic.Int64) *cluster {
 	c := &cluster{name: name, toRunning: toRunning, units: map[string]*unit{}}
 	c.health = model.ClusterHealth{ClusterName: name, Status: model.ClusterHealthy}
@@ -69,7 +69,7 @@ func newCluster(name string, health *model.ClusterHealth, toRunning *atomic.Int6
 	return c
 }
 
-// seed adds a unit in its recorded state.
+// seed adds a unit that existed before the rehearsal, in the state that its record describes.
 func (c *cluster) seed(record model.UnitStatus, pkg, class string) {
 	if record.CRMID == "" {
 		return // the cluster has not accepted it yet
@@ -271,8 +271,8 @@ func (c *cluster) Topology(context.Context) (model.TopologySnapshot, error) {
 	return model.TopologySnapshot{}, &crm.CallError{Cluster: c.name, Call: crm.CallTopology, Class: crm.ClassNotSupported, NotSent: true}
 }
 
-// UnitNotes implements crm.Kubernetes. It returns no notes, because they only help to identify units without a record, and
-// a rehearsal has no such units.
+// UnitNotes implements crm.Kubernetes. A note is an annotation in the cluster that identifies a unit for which the
+// control plane has no record. A rehearsal has no such units, so UnitNotes returns no notes.
 func (c *cluster) UnitNotes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note, error) {
 	if err := c.enter(ctx, crm.CallRecords); err != nil {
 		return nil, err
@@ -297,7 +297,8 @@ func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return
 
 func (*cluster) MarkClaim(context.Context, crm.Origin, model.UnitVolume) error { return nil }
 
-// Inspect is never called, because a rehearsal has no gateways and sets no InspectDelay.
+// Inspect is never called, because a rehearsal has no gateways to inspect, and disables inspections
+// (dispatch.Config.InspectDelay is 0).
 func (*cluster) Inspect(context.Context) (*kube.Inspection, error) { return nil, errors.ErrUnsupported }
 
 // SiteVitals is never called, because a rehearsal has no agents.
@@ -311,7 +312,8 @@ func (*cluster) Watch(ctx context.Context, _ kube.WatchHandlers) error {
 	return ctx.Err()
 }
 
-// IsUntouched implements crm.Kubernetes. No call stops a rehearsal's data grid before its unit is deleted.
+// IsUntouched implements crm.Kubernetes. It always returns true, because in a rehearsal nothing stops a data grid
+// before its unit is deleted.
 func (*cluster) IsUntouched(context.Context, crm.Origin, string) (bool, error) { return true, nil }
 
 // CacheModules implements crm.Kubernetes.

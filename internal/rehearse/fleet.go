@@ -27,7 +27,7 @@ func newFleet(toRunning time.Duration) *fleet {
 	return f
 }
 
-// add adds a cluster in its recorded state.
+// add adds a simulated cluster that reports the health that was recorded for the real one. health may be nil.
 func (f *fleet) add(name string, health *model.ClusterHealth) {
 	f.clusters[name] = newCluster(name, health, &f.toRunning)
 }
@@ -59,8 +59,8 @@ func (f *fleet) Sync(clusters []model.Cluster) error {
 	return nil
 }
 
-// Client implements control.Fleet. The cluster's protocol determines what its client can do, and
-// therefore what the control plane tries.
+// Client implements control.Fleet. As in production, the client offers the Kubernetes methods only if the cluster uses
+// gRPC and has Kubernetes access configured. The control plane tries only what the client offers.
 func (f *fleet) Client(name string) (crm.Client, bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()

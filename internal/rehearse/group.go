@@ -6,7 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// groupOf returns the group of a deployment with its members, or nil.
+// groupOf returns the group that a deployment belongs to, with its members, or nil if it belongs to none. A group is a
+// set of deployments that share one rollout.
 func (p fleetSnapshot) groupOf(d *model.Deployment) *model.GroupPlan {
 	if d.Group() == "" {
 		return nil
@@ -20,8 +21,8 @@ func (p fleetSnapshot) groupOf(d *model.Deployment) *model.GroupPlan {
 	return g
 }
 
-// releases returns the groups that began a new revision during a step. Each lists the members whose units the step
-// changed.
+// releases returns the groups that began a new revision between before and after, which are the states around one step
+// of a rehearsal. Each group lists in Changing the members whose units appear in changes.
 func releases(before map[string]*model.Deployment, after fleetSnapshot, changes []UnitChange) (groups []model.GroupPlan) {
 	changed, seen := map[string]bool{}, map[string]bool{}
 	for _, c := range changes {

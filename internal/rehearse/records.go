@@ -12,8 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// Records holds a state that was read document by document through the API, for users who may not read a backup. It
-// lacks the revisions of deployments, so rollbacks can't be rehearsed.
+// Records holds the control plane's state, as read document by document through the API. It lets users who may not read
+// a backup run a rehearsal (a trial of a change on a simulated fleet). It lacks the revisions of deployments, so
+// rollbacks can't be rehearsed.
 type Records struct {
 	At          time.Time
 	Clusters    []model.Cluster

@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Report is the result of a rehearsal.
+// Report is the result of a rehearsal, which tries out a change on a simulated fleet.
 type Report struct {
 	// At is the time of the initial state.
 	At    time.Time `json:"at"`
@@ -24,21 +24,22 @@ type Report struct {
 // Step is the result of one step.
 type Step struct {
 	Step string `json:"step"`
-	// Seconds is the time from the start of the step until it settled, with production delays.
+	// Seconds is the simulated time from the start of the step until nothing changed any more. The simulation uses the
+	// same delays as production.
 	Seconds float64 `json:"seconds"`
 	// Settled means that the step settled: nothing changes any more.
 	Settled bool `json:"rested"`
 	// Units lists the units that start, stop, move or change.
 	Units []UnitChange `json:"units"`
-	// Groups lists the groups that begin a revision.
+	// Groups lists the groups (sets of deployments that share one rollout) that begin a new revision.
 	Groups []model.GroupPlan `json:"groups,omitempty"`
 	// LostObjects lists the data grids that stop while they hold the only copy of some objects.
 	LostObjects []LostObjects `json:"objects_lost"`
-	// Brake reports what happened to the failover brake.
+	// Brake reports whether failover was suspended during the step, because most clusters appeared lost.
 	Brake Brake `json:"brake"`
 }
 
-// Brake is what happened to the brake that suspends failover while most clusters appear lost.
+// Brake is the state of the failover brake, a safety rule that suspends failover while most clusters appear lost.
 type Brake string
 
 const (
@@ -71,8 +72,8 @@ type UnitChange struct {
 	Action     Action `json:"action"`
 	Cluster    string `json:"cluster"`
 	From       string `json:"from,omitempty"`
-	// Unit is the new unit or, if there is none, the one that stops. Replaces is the unit that it
-	// replaces.
+	// Unit is the id of the new unit or, if there is none, of the unit that stops. Replaces is the id of the old unit
+	// that the new one replaces.
 	Unit     string `json:"unit"`
 	Replaces string `json:"replaces,omitempty"`
 	Reason   string `json:"reason,omitempty"`

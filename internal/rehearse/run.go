@@ -22,10 +22,10 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// Config holds the settings and assumptions of a rehearsal.
+// Config holds the settings and assumptions of a rehearsal, which tries out a change on a simulated fleet.
 type Config struct {
-	// Control holds the control plane's settings. The rehearsal uses the clusters in the state, plus those in
-	// Control.Local that the state lacks.
+	// Control holds the control plane's settings. The rehearsal uses the clusters in the initial State, plus those in
+	// Control.LocalClusters that the State lacks.
 	Control control.Config
 	// UnitStartupTime is how long a unit takes from its acceptance until it runs.
 	UnitStartupTime time.Duration
@@ -49,7 +49,7 @@ type Plan struct {
 	Drain, Lose []string
 }
 
-// term is the leader's term, as in storage/memory.
+// term is the Raft term of the simulated leader. It is the term that the in-memory store (storage/memory) always has.
 const term = 1
 
 // Run rehearses a plan and returns the report. If ctx is done, it soon returns the context's error.
@@ -90,7 +90,7 @@ func (p Plan) check(state *State, local []model.Cluster) error {
 	return model.Invalid(problems)
 }
 
-// rehearsal is one run.
+// rehearsal holds the state of one call of Run.
 type rehearsal struct {
 	cfg   Config
 	store *tap
@@ -106,8 +106,8 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 		return nil, err
 	}
 	r := &rehearsal{cfg: cfg, store: &tap{Store: store, outside: ctx, cancel: cancel}, fleet: newFleet(cfg.UnitStartupTime), settled: !state.desiredOnly}
-	// Assume that all checks pass, and turn off inspections. Also make the periodic resync rare: it only catches lost
-	// events, and a rehearsal loses none.
+	// Assume that all checks of a rollout pass, and turn off the inspection of the units in the clusters. Also make the
+	// periodic resync rare: it only catches lost events, and a rehearsal loses none.
 	r.cfg.Control.Dispatch.AssumeChecksPass, r.cfg.Control.Dispatch.InspectDelay = true, 0
 	r.cfg.Control.Dispatch.ResyncInterval = max(r.cfg.Control.Dispatch.ResyncInterval, 10*cfg.StepTimeout)
 	r.report.At, r.report.Steps = state.at.UTC(), []Step{}
@@ -120,9 +120,8 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 	return r, r.populate()
 }
 
-// introduce registers the clusters that appear only in the settings, and records all clusters that
-// were never probed as healthy. Otherwise unplaced deployments would all land in the few clusters
-// that are probed first.
+// introduce registers the clusters that appear only in the settings. It also records each cluster that was never probed
+// as healthy. Otherwise deployments that are not placed yet would all land in the few clusters that are probed first.
 func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	var added Documents
 	for _, c := range r.cfg.Control.LocalClusters {
@@ -149,8 +148,8 @@ func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	return err
 }
 
-// populate creates the simulated clusters and their units from the state, and lists the clusters that come from the
-// configuration in Control.Local.
+// populate creates the simulated clusters and their units from the state. It also sets Control.LocalClusters to the
+// stored clusters that come from a node's configuration.
 func (r *rehearsal) populate() error {
 	health, classes := map[string]*model.ClusterHealth{}, map[string][2]string{}
 	r.cfg.Control.LocalClusters, r.cfg.Control.ClustersWithoutProtocol = nil, nil

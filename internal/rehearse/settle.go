@@ -18,8 +18,9 @@ const (
 	maxWindowWait = 31 * 24 * time.Hour
 )
 
-// waitUntilSettled waits until the fleet settles or Config.StepTimeout has passed, and reports whether the fleet
-// settled. Time spent waiting for the sites' maintenance windows does not count, up to maxWindowWait.
+// waitUntilSettled waits until the simulated fleet has settled, which means that nothing more will change by itself, or
+// until Config.StepTimeout has passed. It reports whether the fleet settled. Time spent waiting for the sites'
+// maintenance windows does not count, up to maxWindowWait.
 func (r *rehearsal) waitUntilSettled(ctx context.Context, name string, began time.Time) (finished bool, err error) {
 	for closed := time.Duration(0); time.Since(began)-closed < r.cfg.StepTimeout; {
 		if r.cfg.OnProgress != nil {
@@ -90,7 +91,8 @@ func rolls(d *model.Deployment) bool {
 	return c.Status == model.ConditionTrue && s != nil && s.Phase == model.RolloutProgressing && s.Cause != model.CauseFrozen
 }
 
-// willLeave reports whether a deployment will leave a lost cluster once its toleration expires.
+// willLeave reports whether failover will move a deployment out of an unhealthy cluster, once the cluster has been
+// unhealthy for as long as the deployment tolerates.
 func (r *rehearsal) willLeave(now fleetSnapshot, d *model.Deployment) bool {
 	if d.Failover == nil || !d.Failover.Enabled {
 		return false

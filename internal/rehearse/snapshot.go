@@ -16,7 +16,8 @@ type fleetSnapshot struct {
 	health      map[string]model.ClusterHealth
 	// silent holds the unreachable clusters.
 	silent map[string]bool
-	// platform holds the clusters whose data grids keep objects in memory.
+	// platform holds the clusters that run the real platform, as their gRPC protocol shows. Only their data grids hold
+	// objects that can be lost.
 	platform map[string]bool
 }
 

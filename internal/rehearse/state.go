@@ -16,12 +16,12 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// State is the initial state of a rehearsal: a private copy. It may be reused for several
-// rehearsals, one at a time.
+// State is a private copy of the control plane's state, from which a rehearsal (a trial of a change on a simulated
+// fleet) starts. It may be reused for several rehearsals, one at a time.
 type State struct {
 	tree  *memory.Tree
 	index uint64
-	// at is the time of the state.
+	// at is when the state was copied.
 	at time.Time
 	// desiredOnly means that the state holds only the desired state, and no records of running units.
 	desiredOnly bool

@@ -41,7 +41,8 @@ func newStep(s step, before, after fleetSnapshot, told []model.Event, took time.
 	slices.SortStableFunc(out.LostObjects, func(a, b LostObjects) int {
 		return cmp.Or(cmp.Compare(a.Deployment, b.Deployment), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Unit, b.Unit))
 	})
-	// A unit may be listed twice: lost with its cluster, and abandoned later.
+	// Remove duplicates. A unit's objects may be listed as lost twice: once when its cluster goes down, and again when
+	// the control plane later gives up the unit.
 	out.LostObjects = slices.CompactFunc(out.LostObjects, func(a, b LostObjects) bool { return a.Cluster == b.Cluster && a.Unit == b.Unit })
 	out.Groups = releases(former, after, out.Units)
 	return out
@@ -128,7 +129,7 @@ func (c comparison) units(key string, before, after *model.Deployment) []UnitCha
 	return changes
 }
 
-// replacedBy returns the cluster that the given cluster replaced, if that is recorded.
+// replacedBy returns the cluster that d used before it moved to the given cluster, or "" if its placement records none.
 func replacedBy(d *model.Deployment, cluster string) string {
 	if d != nil {
 		for _, p := range d.PlacedOn {

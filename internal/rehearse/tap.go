@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// tap wraps the store and records what happens in it. It also stops the rehearsal when the caller's
-// context is done, because nothing in synthetic time can wait on that context.
+// tap wraps the store of a rehearsal (a trial of a change on a simulated fleet), and records the events that are stored
+// and the time of the last change. On each call it also checks the caller's context, outside, and cancels the rehearsal
+// if that is done. The rehearsal runs in synthetic time, where no goroutine may wait on a context from outside.
 type tap struct {
 	*memory.Store
 	outside context.Context

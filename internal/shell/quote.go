@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// plain matches words that no shell changes. zsh expands a leading "=".
+// plain matches words that need no quotes in any shell. They must not begin with "=", because zsh expands that.
 var plain = regexp.MustCompile(`^[\w@+:,./-][\w@%+=:,./-]*$`)
 
 // Quote returns text as one word of a POSIX shell.

@@ -46,8 +46,8 @@ func addControl(mux *http.ServeMux) {
 	control("PUT /sim/term", controlTerm)
 }
 
-// ControlHandler serves only the routes below /sim/. On a port of its own it is not affected by any
-// fault, not even Refuse.
+// ControlHandler serves only the routes below /sim/. If it is served on a port of its own, no injected fault affects
+// it, not even Faults.Refuse, which closes the simulator's other ports.
 func (s *Sim) ControlHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/sim/") {

@@ -88,7 +88,7 @@ type answer struct {
 type exchange struct {
 	call  Call
 	shown callerCredentials
-	// problem is the error in the call's headers, if any.
+	// problem is the error from parsing the call's headers, or nil.
 	problem error
 	// seen is the highest term that the simulator has seen, if the call was rejected because its term is older. The
 	// response carries it in the same header that requests use for their term.
@@ -126,8 +126,8 @@ func headerNumber(text, name string, into *uint64) error {
 	return nil
 }
 
-// run applies the faults to a call and executes it. The error is a *refusal or errCut. If garbage
-// is set, the protocol must send nonsense instead of the response.
+// run executes a call, subject to the injected faults. The error is a *refusal or errCut. If garbage is true, the
+// caller of run must send nonsense instead of the response.
 func (s *Sim) run(ctx context.Context, x *exchange) (reply answer, garbage bool, err error) {
 	s.download(ctx)
 	reply, err = s.perform(ctx, x)
@@ -150,8 +150,8 @@ func (s *Sim) run(ctx context.Context, x *exchange) (reply answer, garbage bool,
 	return reply, f.Garbage && f.concern(x.call.Name), nil
 }
 
-// perform runs one call and journals it. Changes are serialized, so the journal has the same order
-// as the effects.
+// perform executes one call and adds it to the simulator's journal of calls. Calls take effect one at a time, so the
+// journal lists them in the order of their effects.
 func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error) {
 	if err = x.problem; err == nil {
 		err = s.before(ctx, x)
@@ -180,8 +180,8 @@ func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error
 	return reply, err
 }
 
-// before applies the faults that precede a call's effect, and authenticates the caller. A refusal
-// must be sent to the caller; any other error means that the caller is gone.
+// before applies the injected faults that precede a call's effect, and authenticates the caller. If it returns a
+// *refusal, that must be sent to the caller. Any other error means that the caller is gone.
 func (s *Sim) before(ctx context.Context, x *exchange) error {
 	name := x.call.Name
 	f := s.faults.get()

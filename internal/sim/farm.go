@@ -182,8 +182,8 @@ func (f *Farm) Run(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-// RunAll is like Run, but also serves gRPC, on a separate port for each cluster, because a
-// platform's CRMs speak only gRPC to a control plane. It returns as soon as one server fails.
+// RunAll is like Run, but also serves gRPC, on a separate port for each cluster. That is needed to simulate the real
+// platform, whose CRMs speak only gRPC to a control plane. RunAll returns as soon as one server fails.
 func (f *Farm) RunAll(ctx context.Context, l net.Listener, grpc map[string]net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -12,8 +12,8 @@ import (
 
 // Faults describes how a simulator misbehaves. The zero value means no faults.
 type Faults struct {
-	// Calls limits the faults to calls with these names (see Call.Name). Empty means all calls. It does not limit
-	// Refuse and Units.
+	// Calls limits the faults to calls with these names (see Call.Name). Empty means all calls. The fields Refuse and
+	// Units apply regardless of Calls.
 	Calls []string `json:"calls,omitempty"`
 	// Refuse closes the ports and all connections until the fault is lifted. If the simulator has
 	// no port of its own, its connections are cut.
@@ -24,8 +24,8 @@ type Faults struct {
 	ErrorRate float64 `json:"error_rate,omitempty"`
 	// Status, if not 0, is the response to every call. The calls have no effect.
 	Status int `json:"status,omitempty"`
-	// StaleTerm rejects every call that carries a term, like a CRM that has seen a newer term but
-	// does not report it.
+	// StaleTerm rejects every call that carries a leader's Raft term, like a CRM that has seen a newer term but does
+	// not say which.
 	StaleTerm bool `json:"stale_term,omitempty"`
 	// Unimplemented lists calls (see Call.Name) that the CRM does not implement.
 	Unimplemented []string `json:"unimplemented,omitempty"`
@@ -53,11 +53,13 @@ type Faults struct {
 	// SlowStats makes the data grids never finish counting their objects, as on a large volume. It needs
 	// Config.Platform.
 	SlowStats bool `json:"slow_stats,omitempty"`
-	// UnknownFiles makes the guards unable to read the files of their data grids, as if the format were unknown. It
-	// needs Config.Platform.
+	// UnknownFiles makes the guards (the sidecars in the data grids' pods) unable to read the files of their data
+	// grids, as if the format were unknown. It needs Config.Platform.
 	UnknownFiles bool `json:"unknown_files,omitempty"`
-	// GuardImage is the image that an agent outside a pod finds for the guards of a platform, when it connects. With an
-	// empty one there are no guards, and the tag outdated gives guards that do not report knows_changes.
+	// GuardImage is the container image for guards (the sidecars in the data grids' pods). A site's agent normally uses
+	// the image of its own pod. An agent that runs outside a pod gets this image from the simulator instead, when it
+	// connects. An empty string means that there are no guards. The tag "outdated" simulates old guards, which do not
+	// report the capability knows_changes.
 	GuardImage *string `json:"guard_image,omitempty"`
 	// Unlinked disconnects the cluster's router from the routers of the other clusters, so its data grids neither send
 	// nor receive replicated objects. It needs Config.Platform.
@@ -80,9 +82,9 @@ type UnitFault struct {
 
 	// Refuse, if not 0, is the HTTP status with which a deploy fails.
 	Refuse int `json:"refuse,omitempty"`
-	// Condition, if not empty, is the condition that the unit reports along with Message, for
-	// example Down or Pending. A gRPC status call returns only OK and Message, whatever its text;
-	// the condition is in the record.
+	// Condition, if not empty, is the condition that the unit reports along with Message, for example Down or Pending.
+	// Over gRPC, a status call returns only the code OK and Message, whatever the condition is. Only the calls that
+	// return the unit's record show the condition.
 	Condition string `json:"condition,omitempty"`
 	Message   string `json:"message,omitempty"`
 	// TimeToRunning is how long the unit takes to start running. 0 means the cluster's setting.

@@ -47,7 +47,7 @@ func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, d
 	x := newExchange(protocolGRPC, name, unit, metadataOf(ctx))
 	x.shown.verified = verifiedPeer(ctx)
 	if x.call.CorrelationID != "" {
-		// This fails only if the response has already started.
+		// SetHeader fails only if the response has already started.
 		_ = grpc.SetHeader(ctx, metadata.Pairs(headerCorrelation, x.call.CorrelationID))
 	}
 	var reply R
@@ -64,7 +64,7 @@ func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, d
 			return none, status.FromContextError(ctx.Err()).Err()
 		}
 		if x.seen != 0 {
-			// This fails only if the response is already complete.
+			// SetTrailer fails only if the response is already complete.
 			_ = grpc.SetTrailer(ctx, metadata.Pairs(headerTerm, strconv.FormatUint(x.seen, 10)))
 		}
 		return none, statusOf(err)
@@ -95,7 +95,8 @@ func verifiedPeer(ctx context.Context) bool {
 	return ok && len(info.State.VerifiedChains) > 0
 }
 
-// statusOf converts a refusal into a gRPC status whose message begins with our error code.
+// statusOf converts an error into a gRPC status. For a *refusal, the message begins with the refusal's code, such as
+// not_found.
 func statusOf(err error) error {
 	if errors.Is(err, errCut) {
 		return status.Error(codes.Unavailable, "the connection is cut")
@@ -160,8 +161,8 @@ func (d deploymentService) GetDeploymentStatus(ctx context.Context, req *crmpb.G
 		}
 		message := d.sim.state(unit, d.sim.faults.get()).foundMessage()
 		return &crmpb.GetDeploymentStatusResponse{
-			// As on the real platform, the code only means that the unit was found, and the
-			// returned unit differs from the one that was sent.
+			// As on the real platform, the status OK only means that the unit was found, and the returned unit differs
+			// from the one that was deployed.
 			Status: crmpb.StatusCode_OK, Message: &message,
 			Deployment: &crmpb.DeploymentUnit{
 				Id: unit.Unit.ID, ClassKey: platform.ResourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name,

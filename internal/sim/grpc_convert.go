@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unitFromProto converts a unit, as far as the protocol describes it. The deployment's key and the
-// generation come from the metadata, if present.
+// unitFromProto converts a unit from its protobuf form. That form lacks the deployment's key and the generation, so
+// they come from the call's gRPC metadata, if present.
 func unitFromProto(u *crmpb.DeploymentUnit, call *Call) model.DeploymentUnit {
 	unit := model.DeploymentUnit{
 		ID: u.GetId(), DeploymentKey: call.Deployment, Generation: call.Generation,
@@ -132,8 +132,8 @@ func (s *Sim) summary(u Unit, f Faults) *crmpb.ClassRuntimeSummary {
 	return summary
 }
 
-// foundMessage returns the message with which the platform's CRMs answer a status call. For a unit
-// that they have not started, they only say that they found it; only its record shows that it is
+// foundMessage returns the message with which the real platform's CRMs answer a status call. For a unit that they have
+// not started yet, the message is just "found". Only the calls that return the unit's record show that such a unit is
 // not running.
 func (s state) foundMessage() string {
 	if s.condition == conditionPending && s.message == messageOf(conditionPending) {

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/crmpb"
 )
 
-// runtimeService reports the metrics of units, if there are any. The platform's CRMs do not
-// implement it.
+// runtimeService is the gRPC service that reports the metrics of units, if Vitals.UnitMetrics is set. The real
+// platform's CRMs do not implement this service.
 type runtimeService struct {
 	crmpb.UnimplementedRuntimeServiceServer
 	sim *Sim

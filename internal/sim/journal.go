@@ -15,9 +15,9 @@ type Call struct {
 	// GlobalSeq orders the calls across all simulators of a process. At is not enough for that, because in synthetic
 	// time a call and the call that it causes may have the same timestamp.
 	GlobalSeq uint64 `json:"-"`
-	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService)
-	// and topology. Calls to a platform's Kubernetes are kube-get, kube-list, kube-patch or
-	// kube-delete. The execution of a method is invoke. See also BlockedObjectCall.
+	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService) and topology. Calls to
+	// the simulated Kubernetes API server have names such as kube-get, kube-list, kube-patch and kube-delete. The
+	// execution of a class's method is invoke. See also BlockedObjectCall.
 	Name string `json:"name"`
 	// Protocol is http, grpc or kubernetes.
 	Protocol string `json:"protocol"`

@@ -66,7 +66,7 @@ func (s *Sim) KubeAccess(server string) KubeAccess {
 	return access
 }
 
-// WriteKubeconfig writes a kubeconfig for the cluster; see the function of the same name.
+// WriteKubeconfig writes a kubeconfig for this server's cluster, with the package-level function WriteKubeconfig.
 func (v *Server) WriteKubeconfig(path string) error {
 	return WriteKubeconfig(path, v.KubeAccess(v.URL()))
 }

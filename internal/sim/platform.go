@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A simulator with a Config.Platform behaves like the real platform; see package platform. Its CRM
-// speaks only gRPC and ignores terms. On the HTTP port it serves the API server of its Kubernetes.
+// A simulator with a Config.Platform behaves like the real platform; see package platform. Its CRM speaks only gRPC,
+// and ignores the leader's Raft term in calls. On the HTTP port, the simulator serves the cluster's Kubernetes API
+// instead.
 type (
 	// Platform models the real Object-as-a-Service platform. It holds the state that its simulated clusters share.
 	Platform = platform.Platform
@@ -45,8 +46,8 @@ type ImageFault struct {
 	// room), FailedCreate (a quota), or another Kubernetes reason. Message is the accompanying message.
 	WaitingReason string `json:"waiting,omitempty"`
 	Message       string `json:"message,omitempty"`
-	// BootTime is the time from the start of a container until it answers, in the
-	// platform's time.
+	// BootTime is the time from the start of a container until it answers. It is in simulated time, which
+	// PlatformConfig.SecondLength scales.
 	BootTime Duration `json:"boot,omitempty"`
 	// Private means that the images can only be pulled with a pull secret that exists.
 	Private bool `json:"private,omitempty"`

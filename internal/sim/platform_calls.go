@@ -29,8 +29,8 @@ func throwsByTag(unit *model.DeploymentUnit) string {
 	return ""
 }
 
-// serveCall runs a method in the data grid at the end of a port-forward. The journal has an entry for
-// each execution. errCut means that the port-forward must end.
+// serveCall runs a class's method in the data grid that the port-forward f leads to. Each execution is recorded in the
+// simulator's journal of calls. The error errCut means that the port-forward must end.
 func (s *Sim) serveCall(ctx context.Context, f forward, encoded []byte) ([]message, error) {
 	var err error
 	request := fields{encoded, &err}

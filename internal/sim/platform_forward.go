@@ -39,8 +39,8 @@ type forward struct {
 	caller callerCredentials
 }
 
-// serveForward serves a Kubernetes port-forward to a pod. Only the ports of the gateway, of a guard and of a data grid
-// are open. A data grid answers requests for objects, and method calls.
+// serveForward serves a Kubernetes port-forward to a pod. Only three ports are open: those of the gateway, of a data
+// grid, and of a guard (a sidecar in the data grid's pod). A data grid answers requests for objects, and method calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)

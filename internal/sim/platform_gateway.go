@@ -163,7 +163,8 @@ func (s *Sim) serveGateway(ctx context.Context, stream net.Conn) {
 	}
 }
 
-// gatewayAnswer collects a response. An http.Server can't serve a port-forward, because that has no deadlines.
+// gatewayAnswer is an http.ResponseWriter that collects a response in memory. serveGateway needs it because it can't
+// use an http.Server: the connection of a port-forward does not support deadlines.
 type gatewayAnswer struct {
 	response http.Response
 	body     bytes.Buffer

@@ -18,7 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A simulated guard runs the real guard's object server (package guarded) on the objects in the simulator's memory.
+// A guard is a sidecar in a data grid's pod that gives the control plane access to the objects on the volume. A
+// simulated guard runs the real guard's object server (package guarded) on the objects in the simulator's memory.
 
 // guardServer is the guard's object server for one data grid process. users counts the port-forwards that keep the
 // server open.
@@ -27,7 +28,8 @@ type guardServer struct {
 	users int
 }
 
-// serveGuard responds like the guard of a volume.
+// serveGuard responds on conn like the guard of the given data grid. It sends the guard's report about the volume, and
+// then serves the objects if the client has asked for them.
 func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.ReadWriteCloser) {
 	question := make([]byte, 1)
 	if _, err := conn.Read(question); err != nil {
@@ -178,7 +180,8 @@ func (l localShard) DeleteEntries(ctx context.Context, id string, keys []string)
 	return l.call(ctx, "BatchSetValues", func() error { return l.of.BatchSetValues(id, nil, keys, nil) })
 }
 
-// call applies the injected ObjectFault, and then runs do.
+// call applies the injected fault for calls on objects (Faults.Objects), and then runs do unless the fault fails the
+// call.
 func (l localShard) call(ctx context.Context, method string, do func() error) error {
 	err := l.sim.beforeObjects(ctx, l.grid.Unit, method)
 	if err == nil {

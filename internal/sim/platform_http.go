@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// platformListener is the port of a platform CRM. It also accepts plain HTTP and responds like the
-// real CRM's libraries: "ok" on the health path, and 200 with grpc-status 12 (UNIMPLEMENTED) on all
+// platformListener is the gRPC listener of a CRM that simulates the real platform. It also accepts plain HTTP and
+// responds like the real CRM's libraries: "ok" on the health path, and 200 with grpc-status 12 (UNIMPLEMENTED) on all
 // other paths.
 type platformListener struct{ net.Listener }
 

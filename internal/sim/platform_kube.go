@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/sim/platform"
 )
 
-// platformRoutes are the routes of a simulator with a platform: the API server of its cluster, and
-// the control routes.
+// platformRoutes are the HTTP routes of a simulator that has a Config.Platform: the Kubernetes API of its cluster, the
+// gateway, and the routes below /sim/ that control the simulator.
 var platformRoutes = sync.OnceValue(func() http.Handler {
 	mux := http.NewServeMux()
 	for _, prefix := range []string{"/apis/oaas.io/v1alpha1", "/apis/apps/v1", "/api/v1"} {

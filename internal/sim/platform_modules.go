@@ -21,16 +21,16 @@ const (
 	maxRedirects    = 10
 )
 
-// download fetches the modules that the cluster's data grids wait for. Every call to the simulator
-// does so first, without a lock, so that nothing has to run in the background.
+// download fetches the WebAssembly modules that the cluster's data grids wait for. Every call to the simulator runs
+// download first, without holding a lock, so that nothing has to run in the background.
 func (s *Sim) download(ctx context.Context) {
 	for s.platform != nil && ctx.Err() == nil {
 		d, found := s.platform.NextDownload()
 		if !found {
 			return
 		}
-		// Ignore the cancellation of ctx. The caller only lends its goroutine, and the data grid's download must not
-		// fail because that caller disconnected.
+		// Ignore the cancellation of ctx. It belongs to an unrelated call to the simulator, and the data grid's
+		// download must not fail because the client of that call disconnected.
 		start, failure := s.fetchModule(context.WithoutCancel(ctx), d.URL)
 		s.platform.FinishDownload(d, start, failure)
 	}
@@ -64,7 +64,8 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 		return nil, fmt.Sprintf("HTTP %s fetching WASM module from %s", response.Status, address)
 	}
 	if start, err = io.ReadAll(io.LimitReader(response.Body, int64(len(platform.ComponentHeader)))); err == nil {
-		// A real data grid has no download timeout, so a download that merely hits ours counts as complete.
+		// A real data grid has no download timeout, so a download that only runs into downloadTimeout counts as
+		// complete.
 		if _, err = io.Copy(io.Discard, response.Body); err == nil || ctx.Err() != nil {
 			return start, ""
 		}

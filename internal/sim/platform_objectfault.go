@@ -11,7 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// BlockedObjectCall is the Call.Name under which the journal and Counts record each call that an ObjectFault blocks.
+// BlockedObjectCall is the Call.Name of each call that an ObjectFault blocks, as it appears in Sim.Calls and
+// Sim.Counts.
 const BlockedObjectCall = "object-held"
 
 // ObjectFault is a fault of the calls that read and write objects in a data grid, through a port-forward. It applies
@@ -23,7 +24,7 @@ type ObjectFault struct {
 	AfterCalls int `json:"after,omitempty"`
 	// Latency is added to each call. It can simulate the listing of a large shard.
 	Latency Duration `json:"latency,omitempty"`
-	// Block blocks each call until the fault is lifted. The journal records such a call as BlockedObjectCall.
+	// Block blocks each call until the fault is lifted. Sim.Calls lists such a call under the name BlockedObjectCall.
 	Block bool `json:"hold,omitempty"`
 	// Disconnect closes the port-forward of each call, including the calls that were blocked until now.
 	Disconnect bool `json:"cut,omitempty"`
@@ -47,8 +48,8 @@ func (f ObjectFault) of(method string) ObjectFault {
 	return f
 }
 
-// spares counts a call, and reports whether it is among the first n calls since the given version of the faults was
-// set.
+// spares counts a call, and reports whether it is one of the first n calls since the faults were last set. The fault
+// does not apply to those calls. version is a number that grows each time the faults are set.
 func (s *Sim) spares(version uint64, n int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

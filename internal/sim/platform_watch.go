@@ -17,7 +17,7 @@ type WatchFault string
 
 // The faults of watches.
 const (
-	// WatchForbidden: the Role lacks the verb watch.
+	// WatchForbidden refuses watches, as when the caller's RBAC Role lacks the verb watch.
 	WatchForbidden WatchFault = "forbidden"
 	// WatchSilent makes open watches never send anything again, as when a NAT gateway has dropped their connection.
 	WatchSilent WatchFault = "silent"

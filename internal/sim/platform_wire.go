@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/sim/platform"
 )
 
-// This file encodes and decodes the messages of a data grid. It shares no code with crm/kube, so
-// that a mistake in one shows in the tests of the other.
+// This file encodes and decodes the protobuf messages of a data grid. It shares no code with the control plane's client
+// in crm/kube, so that a mistake on either side makes the tests fail.
 
 // bytesCodec passes messages through in their wire format.
 type bytesCodec struct{}

@@ -53,8 +53,8 @@ func (s *Sim) state(u Unit, f Faults) state {
 	return state{conditionPending, messageOf(conditionPending), u.AcceptedAt}
 }
 
-// messageOf returns the message that the platform's CRMs use for a condition. Pending is returned
-// unchanged.
+// messageOf returns the message that the real platform's CRMs use for a condition. For Pending, and for an unknown
+// condition, the message is the condition itself.
 func messageOf(condition string) string {
 	switch condition {
 	case conditionRunning:
@@ -87,7 +87,7 @@ func (s *Sim) status(u Unit, f Faults) model.CRMStatus {
 	}
 }
 
-// text returns the message, or nil if there is none.
+// text returns the message, or nil if the unit is running.
 func (s state) text() *string {
 	if s.condition == conditionRunning {
 		return nil
@@ -151,7 +151,7 @@ func templateOf(unit *model.DeploymentUnit) string {
 	return cmp.Or(unit.SelectedTemplate, "dev")
 }
 
-// records returns the records that keep accepts, in the order of their ids.
+// records returns the record of each unit for which keep returns true, in the order of their ids.
 func (s *Sim) records(keep func(model.DeploymentRecord) bool) []model.DeploymentRecord {
 	s.mu.Lock()
 	units := maps.Clone(s.units)

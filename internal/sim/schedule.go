@@ -37,11 +37,13 @@ type faultBox struct {
 	mu    sync.Mutex
 	steps []FaultStep // never empty
 	began time.Time
-	// version counts the changes. The next change closes changed.
+	// version counts how often the faults were set. The channel changed is closed, and replaced, each time they are
+	// set.
 	version uint64
 	changed chan struct{}
-	// played is the latest version of the faults for which the ports were opened or closed. followers is the number of
-	// running servers that do so. A change of either closes followed.
+	// Running servers open and close their ports as Faults.Refuse requires. followers is the number of those servers,
+	// and played is the latest version of the faults that they have applied. The channel followed is closed, and
+	// replaced, whenever followers or played changes.
 	played    uint64
 	followers int
 	followed  chan struct{}
@@ -106,7 +108,7 @@ func (b *faultBox) at(now time.Time) (f Faults, left time.Duration) {
 	return b.steps[len(b.steps)-1].Faults, 0
 }
 
-// wait blocks until the faults may have changed since m.
+// wait blocks until the faults may have changed since m was read, or until ctx is done.
 func (m moment) wait(ctx context.Context) error {
 	_ = m.waitOr(ctx, nil) // Nothing can fail.
 	return ctx.Err()
@@ -197,8 +199,8 @@ func (s *Sim) SetSchedule(steps ...FaultStep) {
 	s.faults.await(s.setSteps(steps))
 }
 
-// setSteps replaces the fault schedule. It does not wait until the ports are opened or closed, because the request may
-// have arrived through a port that has to close.
+// setSteps replaces the fault schedule. It does not wait until the ports are opened or closed, because its caller may
+// be serving an HTTP request on a port that has to close.
 func (s *Sim) setSteps(steps []FaultStep) (version uint64) {
 	if len(steps) == 0 {
 		steps = []FaultStep{{}}

@@ -83,8 +83,8 @@ func (s *Sim) play(ctx context.Context, ports []*port, failed chan error) error 
 // server is the HTTP or gRPC server of a port. A new one is created each time the port reopens.
 type server interface {
 	serve(l net.Listener) error
-	// stop makes serve return. Calls in flight get grace to finish and are then cut off. It returns
-	// when all calls are gone.
+	// stop makes serve return. Calls in flight may take the duration grace to finish, and are then cut off. stop
+	// returns when all calls have ended.
 	stop(grace time.Duration)
 }
 
@@ -149,7 +149,8 @@ func (p *port) unhold() {
 }
 
 // follow closes the port if refuse is set, and otherwise opens it. The number of a closed port stays reserved if
-// possible. If it is not, another process may have taken it, so follow retries until the port opens or ctx is done.
+// possible. Without a reservation, another process may have taken the number, so follow retries until the port opens or
+// ctx is done.
 func (p *port) follow(ctx context.Context, network Network, refuse bool, failed chan<- error) {
 	if refuse && !p.constant {
 		p.stop(0)

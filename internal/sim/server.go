@@ -49,7 +49,8 @@ func Start(s *Sim, addrs Addrs) (*Server, error) {
 	if s.cfg.TLS != nil {
 		v.scheme = "https://"
 	}
-	// From here on, a call that sets faults blocks until the ports are opened or closed.
+	// Register this server with the injected faults, some of which close its ports. From here on, SetFaults blocks
+	// until the server has opened or closed its ports accordingly.
 	s.faults.follow(1)
 	go func() { // Close waits for it.
 		defer close(v.done)

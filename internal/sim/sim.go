@@ -18,8 +18,8 @@ import (
 type Config struct {
 	// Name of the cluster, as it calls itself.
 	Name string
-	// Version of the CRM; default "sim". This, Nodes, Availability and Capacity
-	// can be changed at run time, see Vitals.
+	// Version is the CRM's version; default "sim". Version, Nodes, Availability and Capacity can be changed at run
+	// time; see Vitals.
 	Version string
 	// Nodes of the cluster, all ready; default 3.
 	Nodes int
@@ -29,7 +29,7 @@ type Config struct {
 	// 503. Both can be changed at run time; see Faults.
 	Latency   time.Duration
 	ErrorRate float64
-	// Seed of the error rate's random source.
+	// Seed seeds the random choice of the calls that fail because of ErrorRate.
 	Seed uint64
 	// Capacity is the maximum number of units; 0 means no limit.
 	Capacity int
@@ -123,15 +123,15 @@ type Sim struct {
 	commitMu sync.Mutex
 	store    stateDir
 
-	// mu guards what follows. units are by resource name.
+	// mu guards the fields below. The map units is keyed by each unit's Kubernetes resource name.
 	mu     sync.Mutex
 	units  map[string]Unit
 	term   uint64
 	vitals Vitals
 	auth   Auth
 	rng    *rand.Rand
-	// objectCalls counts the calls for ObjectFault.AfterCalls. countedFaults is the version of the faults that the
-	// count belongs to.
+	// objectCalls counts the calls that read or write objects, for ObjectFault.AfterCalls. The count starts over
+	// whenever the faults are set, so countedFaults holds the version of the faults that it belongs to.
 	objectCalls   int
 	countedFaults uint64
 	guards        map[platform.Process]guardServer

@@ -91,8 +91,8 @@ func (c *forwardConn) readFrame() error {
 	case *frames.RstStreamFrame:
 		c.isEnded = f.StreamId == c.stream
 	case *frames.PingFrame:
-		// Skip the reply to the ping if a write is in progress. That write may be blocked until we read on, so waiting
-		// for it could deadlock.
+		// Skip the reply to the ping if a write is in progress. That write may be blocked until this goroutine reads
+		// more frames, so waiting for it could deadlock.
 		if c.writing.TryLock() {
 			defer c.writing.Unlock()
 			return c.sendLocked(spdyPing, binary.BigEndian.AppendUint32(nil, f.Id))

@@ -32,8 +32,8 @@ type Unit struct {
 	AcceptedAt time.Time            `json:"accepted_at"`
 }
 
-// advance rejects a term that is older than the highest seen, and records a newer one before the
-// call takes effect. The caller holds commitMu.
+// advance checks the leader's Raft term that a call carries. It rejects a term that is older than the highest seen, and
+// records a newer one before the call takes effect. The caller holds commitMu.
 func (s *Sim) advance(term uint64) error {
 	if term == 0 {
 		return nil
@@ -80,7 +80,7 @@ func (s *Sim) create(unit model.DeploymentUnit) (Effect, error) {
 	return EffectCreated, s.storeUnit(name, unit)
 }
 
-// sameContent compares what two units run.
+// sameContent reports whether two units are equal, apart from their generation.
 func sameContent(a, b model.DeploymentUnit) bool {
 	a.Generation, b.Generation = 0, 0
 	return reflect.DeepEqual(a, b)

@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
-// stateDir keeps one file per unit and one for the term. Each file is replaced
-// as a whole, so a crash leaves the old one or the new one. The zero value keeps
-// nothing. It is for one goroutine at a time.
+// stateDir stores a simulator's state in a directory: one file per unit, and one for the
+// leader's Raft term. Each file is replaced as a whole, so a crash leaves the old one or the
+// new one. The zero value stores nothing. It is not safe for concurrent use.
 //
 //	units/NAME.json   a Unit, by its resource name
 //	term              the highest term seen, in decimal

@@ -35,8 +35,8 @@ type Comparison struct {
 	// previous comparison saw.
 	RecordedStatus  model.ConditionStatus
 	PreviousSamples map[storage.UnitRef]GridSample
-	// IgnoredObject is the id of the object that the rollout's check uses. It proves no copying, because the leader
-	// itself writes it in each cluster.
+	// IgnoredObject is the id of the object that the rollout's check method is called on. Its presence in all data
+	// grids does not prove copying, because the leader's check calls write it in each cluster.
 	IgnoredObject string
 }
 
@@ -62,7 +62,7 @@ type shardSample struct {
 	more    bool
 }
 
-// lacked reports whether the sample shows that a version of an object was not there.
+// lacked reports whether the sample proves that the data grid did not have this version of an object, or a newer one.
 func (s shardSample) lacked(id string, version uint64) bool {
 	had, listed := s.objects[id]
 	return listed && had < version || !listed && !s.more
@@ -75,7 +75,8 @@ type holder struct {
 	count uint64
 }
 
-// Run compares the data grids. If one can't be read, the others can disprove copying, but not prove it.
+// Run compares the data grids. If one of them can't be read, comparing the others can still show that objects are not
+// copied, but never that they are.
 func (l Comparison) Run(ctx context.Context, open func(model.UnitStatus) (crm.DataGrid, error)) ComparisonResult {
 	found, whole := ComparisonResult{Samples: map[storage.UnitRef]GridSample{}}, true
 	holders := map[kube.Shard][]holder{}

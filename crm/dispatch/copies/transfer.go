@@ -68,8 +68,8 @@ func (c *Transfer) IsComplete(ctx context.Context) (done bool, copied time.Time,
 		if missing {
 			return false, copied, nil
 		}
-		// A different version does not count as missing, because versions may differ permanently if both data grids
-		// were written to.
+		// An object that is there in a different version does not count as missing, because its versions may differ
+		// permanently if clients wrote it in several data grids.
 	}
 	return true, copied, nil
 }
@@ -172,8 +172,9 @@ func (c *Transfer) there(ctx context.Context, shard kube.Shard, prefix string) (
 	return all, nil
 }
 
-// lag returns the first object that the receiving data grids lack or, failing that, have in an
-// older version. Data grids copy in this order. missing reports whether any object is absent.
+// lag compares held, the objects of the data grid that is to be deleted, with there, those of the receiving data grids.
+// It returns the lowest id that the receivers lack or, if they lack none, have in an older version. Data grids copy
+// objects in that order. missing reports whether the receivers lack any object.
 func lag(held, there kube.Objects) (first string, missing bool) {
 	for id, version := range held {
 		known, has := there[id]

@@ -23,8 +23,8 @@ func (r rolloutResult) backupsWanted() (wanted map[string]uint64) {
 	return wanted
 }
 
-// A volume remains when a unit leaves its site, and a newer version of the class may open it later. No data grid will
-// be running then to make the usual backup before a change, so that backup is made before the unit leaves.
+// When a unit leaves its site, its volume remains, and a newer version of the class may open that volume later. No data
+// grid will be running then to make the usual backup before a change. So that backup is made before the unit leaves.
 
 // BackupBeforeLeaving is used in place of a revision number for the backup before a unit leaves its site, because the
 // next revision there is unknown.

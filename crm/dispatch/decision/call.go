@@ -13,8 +13,9 @@ const (
 	CallDelete = crm.CallDelete
 )
 
-// CallVerify reads what a cluster really runs, to verify a unit record that was restored or discovered. It is the only
-// call that an unverified record gets, and it changes nothing in the cluster.
+// CallVerify reads what a cluster really runs. It verifies a unit record that was restored from a backup, or created
+// for a unit that was found running. It is the only call that an unverified record gets, and it changes nothing in the
+// cluster.
 const CallVerify = "look"
 
 // OnlyReads reports whether a call asks the CRM for no change.

@@ -30,8 +30,9 @@ type Decision struct {
 	// the new revision.
 	AmendedRevisions []model.Revision
 	Events           []model.Event
-	// Checks are the check calls for units that are in a rollout wave or have caught up with the good revision.
-	// PreChecks are the check calls before a release, which tell whether a site is already sick.
+	// Checks are the calls of the rollout's check method. They go to the units in the current wave (the batch of
+	// clusters that is being changed), and to units that have caught up with the good revision, the newest one that has
+	// passed. PreChecks are the check calls before a release, which tell whether a site was already failing.
 	Checks, PreChecks []CheckCall
 	// SpotChecks are the calls of the running revision's check between releases.
 	SpotChecks []CheckCall
@@ -91,8 +92,8 @@ func (in Input) decideDeletion() Decision {
 }
 
 // decideWithoutPlan returns the decision for a deployment that has no plan. It leaves the rollout as it is, but still
-// gives the good revision to the clusters that need it. A member that was withdrawn from its group has no plan either,
-// but it still takes part in the group's revisions.
+// gives the good revision (the newest one that has passed) to the clusters that need it. A deployment that was
+// withdrawn from its group has no plan either, but it still takes part in the group's revisions.
 func (in Input) decideWithoutPlan(roll rolloutResult) Decision {
 	old := in.Stored.Deployment
 	in.Desired = roll.assign(in.Desired, nil)
@@ -128,7 +129,7 @@ func (in *Input) prepare(d *Decision, roll rolloutResult) {
 }
 
 // markSites completes a decision's unit records with the facts that outlive a unit at its site: whether the class has
-// ever run there, the state of its claim, and why it does not work there.
+// ever run there, the state of its PersistentVolumeClaim, and why the class fails there, if it does.
 func (in *Input) markSites(d *Decision, roll rolloutResult) {
 	in.markUntried(d.Units)
 	in.inheritVolumes(d.Units)
@@ -186,8 +187,8 @@ func (in Input) wantedBy(revision *model.Revision) model.ChangedBy {
 	return model.ChangedBy{}
 }
 
-// statusInput returns the input for package status. It uses the recorded placement and rollout status, which the caller
-// may override.
+// statusInput returns the input for the Go package status, which computes a deployment's status and events. It uses the
+// recorded placement and rollout status, which the caller may override.
 func (in Input) statusInput(records []model.UnitStatus, by model.ChangedBy) status.Input {
 	d := &in.Stored.Deployment
 	return status.Input{
@@ -208,8 +209,8 @@ func (in Input) Warning(reason, cluster, message string) model.Event {
 	}
 }
 
-// BeginsRollback reports whether a decision is the first step of a rollback. The second step follows
-// at once.
+// BeginsRollback reports whether a decision is the first step of a rollback, which only records the decision to roll
+// back. The second step, which restores the earlier deployment document, follows at once.
 func (d Decision) BeginsRollback(in Input) bool {
 	before, now := in.Stored.Deployment.RolloutStatus, d.Observed.RolloutStatus
 	return now != nil && now.Phase == model.RolloutRolledBack && !status.SameRollout(before, now)

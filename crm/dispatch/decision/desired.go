@@ -11,10 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// DesiredBuilder computes the desired state.
+// DesiredBuilder computes the desired state of one deployment.
 type DesiredBuilder struct {
 	Stored Stored
-	// Evictions holds the requests to leave clusters. A nil entry readmits the cluster.
+	// Evictions holds the requests that the deployment leave a cluster, by cluster. A nil entry lets the deployment use
+	// that cluster again.
 	Evictions map[string]*Eviction
 	// CannotLeave lists the clusters that the deployment could not leave when last asked.
 	CannotLeave []string
@@ -69,7 +70,8 @@ func (b DesiredBuilder) Build() status.Desired {
 	return desired
 }
 
-// tooSoon replaces a NoFit error with AwaitingProbes while some clusters have not been probed yet.
+// tooSoon replaces the error that no cluster fits (NoFit) with AwaitingProbes while some clusters have not had their
+// first health probe, because one of those may fit.
 func (b DesiredBuilder) tooSoon(desired *status.Desired, err *plan.Error) *plan.Error {
 	if err.Reason != plan.ReasonNoFit {
 		return err

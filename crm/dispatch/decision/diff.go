@@ -19,12 +19,14 @@ type desiredStep struct {
 	hold bool
 	// withdraw means that the new revision was abandoned. Its units are deleted, and the other units stay.
 	withdraw bool
-	// withdraws reports whether a cluster must get a revision of the group that lacks this deployment. It may be nil.
+	// withdraws reports whether a cluster is going back to a revision of the deployment's group that does not include
+	// this deployment. The function may be nil.
 	withdraws func(cluster string) bool
 	// start holds the clusters that the rollout allows to get a revision now. Only there may a unit be created or
 	// changed.
 	start map[string]bool
-	// places are the clusters that the plan selects. Each names the cluster that it replaces, if any.
+	// places are the clusters that the plan selects. If the deployment is moving, an entry also names the cluster that
+	// it replaces.
 	places []model.PlacedCluster
 	// known reports whether a cluster exists, and open whether it may be called.
 	known, open func(cluster string) bool
@@ -37,9 +39,9 @@ type desiredStep struct {
 // diff moves unit records toward the desired state: it returns the records to store before any call is made. Input and
 // output are sorted. It is pure. The calls follow from each record's phase, see NextCall.
 //
-// A changed unit keeps its record if it can be changed in place, see plan.MatchRecorded; otherwise it gets a new record. One old
-// unit stays until its replacement runs, in the same cluster or in the cluster that takes its place. Other old units
-// are deleted at once. A unit stays if its deletion would lose objects.
+// A changed unit keeps its record if it can be changed in place, see plan.MatchRecorded; otherwise it gets a new
+// record. One old unit stays until its replacement runs, in the same cluster or in the cluster that the deployment
+// moves to. Other old units are deleted at once. A unit stays if its deletion would lose objects.
 func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	next := make([]model.UnitStatus, 0, max(len(have), len(s.Plan.Units)))
 	wanted, selected := s.wanted()
@@ -69,15 +71,14 @@ func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitSta
 	return next
 }
 
-// crowded reports whether a new unit must wait until the old units in a cluster are gone. Two data
-// grids of one collection in a cluster permanently confuse the platform's gateways.
+// crowded reports whether a new unit must wait until the old units in a cluster are gone. If two data grids in one
+// cluster hold the same collection of objects, the cluster's gateways stay confused even after one is gone.
 func (s desiredStep) crowded(have []model.UnitStatus, cluster string) bool {
 	return s.oneAtATime(have, cluster) && slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Adoption == "" })
 }
 
-// oneAtATime reports whether a cluster may have only one unit of the deployment, because its class
-// has or had state. Units that share a volume may overlap, since the volume accepts one pod at a
-// time.
+// oneAtATime reports whether a cluster may have only one unit of the deployment at a time, because the deployed class
+// has or had state. Units that share a volume may overlap, since the volume accepts one pod at a time.
 func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
 	p := s.PlanIn(cluster)
 	if !slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !p.TakesOverVolume(&u) }) {
@@ -130,7 +131,8 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 	return s.moveUnwanted(record, selected[record.Cluster], kept[record.Cluster] == record.ID, now)
 }
 
-// moveWithdrawn is move while a revision that was given up is removed. hasContent means that the unit has its content.
+// moveWithdrawn is move for the case that the new revision was abandoned and its units are being removed. hasContent
+// means that the record asks for what that revision runs.
 func (s desiredStep) moveWithdrawn(record model.UnitStatus, hasContent bool, now time.Time) model.UnitStatus {
 	if hasContent && record.Runs != "" && plan.CouldServe(record) {
 		return takeBack(record, now)
@@ -233,8 +235,9 @@ func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	if !isKnown {
 		return record
 	}
-	// Two reasons must not be overwritten. ReasonObjectsCarried determines how the unit is deleted (see LeavingUnits).
-	// ReasonMachineLost tells a rollout not to wait for the unit's pods.
+	// Two reasons must not be overwritten. ReasonObjectsCarried means that the unit's objects were copied to other
+	// clusters, which determines how it is deleted (see LeavingUnits). ReasonMachineLost tells a rollout not to wait
+	// for the unit's pods.
 	stays := record.Reason == model.ReasonObjectsCarried || record.Reason == model.ReasonMachineLost
 	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && !stays
 	switch {
@@ -266,7 +269,7 @@ func withMessage(record model.UnitStatus, reason, message string) model.UnitStat
 	return record
 }
 
-// sayReason is say with the fixed message of a reason.
+// sayReason returns the record with a new reason, and with the standard message for that reason.
 func sayReason(record model.UnitStatus, reason string) model.UnitStatus {
 	return withMessage(record, reason, model.UnitMessage(reason))
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Group holds the inputs of all members of a group, sorted by key, or of one deployment that is in no group.
+// Group holds the inputs of all members of a group, which is a set of deployments that are released together, sorted by
+// key. For a deployment that is in no group, it holds that one input.
 type Group []Input
 
 func (g Group) any(is func(Input) bool) bool { return slices.ContainsFunc(g, is) }
@@ -26,7 +27,8 @@ func (g Group) OldestMember() *Input {
 	return oldest
 }
 
-// NeedsHistory reports whether a decision needs more than the newest revisions.
+// NeedsHistory reports whether the decision needs the members' older revisions, and not only the newest revision of
+// each.
 func (g Group) NeedsHistory() bool {
 	return g.any(func(in Input) bool {
 		if !in.isRolledOut() {
@@ -103,7 +105,8 @@ func (g Group) PreliminaryWrites() []Write {
 }
 
 // rejoin returns the writes that restore the revision history of members that were deleted and then applied again. Only
-// the last write gives them the group's status, so after a crash all writes are repeated.
+// the last write gives those members the group's rollout status. So if the leader crashes before that write, the next
+// leader repeats all of them.
 func (g Group) rejoin(subjects []rollout.DeploymentInput) (writes []Write) {
 	theirs, isCurrent := &g.OldestMember().Stored.Deployment, false
 	for _, parts := range rollout.RejoinedParts(subjects) {
@@ -129,7 +132,8 @@ func (g Group) rejoin(subjects []rollout.DeploymentInput) (writes []Write) {
 	return writes
 }
 
-// baseline returns the write that stores the first revision of a group that running deployments have joined, or nil.
+// baseline handles deployments that were already running when they formed a group. It returns the write that stores the
+// group's first revision, or nil if none is needed.
 func (g Group) baseline(subjects []rollout.DeploymentInput) Write {
 	parts := rollout.Baselines(subjects)
 	if parts == nil {

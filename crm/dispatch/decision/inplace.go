@@ -26,7 +26,8 @@ func (s desiredStep) revisionIn(cluster string) uint64 {
 }
 
 // describe adds to a record the facts that later changes depend on: what the unit runs, the settings of its data grid,
-// and whether the data grid holds objects. The facts about the data grid are recorded only for units of a platform CRM.
+// and whether the data grid holds objects. The facts about the data grid are recorded only if the cluster runs the OaaS
+// platform's own CRM.
 func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit) model.UnitStatus {
 	record.StandsFor = unit.Content()
 	if record.StandsFor == record.ID {
@@ -57,8 +58,8 @@ func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, 
 	if record.CRMID == "" {
 		return record // the cluster does not have the unit yet, so it is deployed with the desired content
 	}
-	// Treat the previous target as what the unit runs even if that change is still pending, because it may already have
-	// reached the cluster.
+	// Runs gets the content that the record asked for until now. This holds even if the change to that content is still
+	// pending, because it may already have reached the cluster.
 	record.Runs = before
 	record.Phase = model.UnitRunning
 	return enter(record, model.UnitDeploying, fmt.Sprintf("the change to revision %d waits for the cluster", record.Revision), now)
@@ -89,8 +90,9 @@ func atStake(stakes []plan.UnitAtStake, record model.UnitStatus) bool {
 	return false
 }
 
-// holdsObjects reports whether deleting a unit that has run would lose objects without the user's
-// permission. A unit that waits for access may have run: its data grid may have begun just before access was lost.
+// holdsObjects reports whether deleting a unit that has run would lose objects without the user's permission. A unit
+// that waits for access to its cluster's Kubernetes counts as having run, because its data grid may have started just
+// before access was lost.
 func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
 	of := s.capabilitiesOf(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served || record.Reason == model.ReasonAwaitingAccess) && of.Platform &&

@@ -31,23 +31,25 @@ type Input struct {
 	// PlanAgain plans a stored revision for the clusters that update selects, and matches the plan with the existing
 	// units. update is the plan of the newest revision, and may be nil.
 	PlanAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)
-	// Capabilities returns how a cluster's CRM handles units, as far as the state's format allows. AllCapabilities
-	// has no such limit.
+	// Capabilities returns how a cluster's CRM handles units, limited to the features that the format version of the
+	// stored state allows. AllCapabilities has no such limit.
 	Capabilities, AllCapabilities func(cluster string) plan.Capabilities
-	// VerificationLimits says which changes are forbidden because restored or discovered unit records are unverified,
-	// or differ from their clusters.
+	// VerificationLimits says which changes are forbidden because of unit records that were restored from a backup or
+	// created for units found running. The limits apply while such records are unverified, or differ from what their
+	// clusters run.
 	VerificationLimits verificationLimits
 	// ShardType is the shard type of the data grids if the deployment does not set one.
 	ShardType string
-	// RecordedDefaults are the deployment's defaults as they are in the store. Stored.Deployment holds the defaults
+	// RecordedDefaults is the deployment's set of default settings as the store has it. Stored.Deployment holds the set
 	// that this reconcile will record.
 	RecordedDefaults model.DeploymentDefaults
 	// DefaultCluster is the cluster to use if the deployment does not specify a placement.
 	DefaultCluster string
-	// NeedsFormat means that the state must be raised to storage.ContentFormat before the decision is recorded.
+	// NeedsFormat means that the replicated state must be migrated to storage.ContentFormat before the decision is
+	// recorded.
 	NeedsFormat bool
-	// Now is the wall-clock time to write into records. Soak times and deadlines use the durations in LeaderState
-	// instead.
+	// Now is the wall-clock time to write into records. The waits and deadlines of rollouts use the durations in
+	// LeaderState instead.
 	Now         time.Time
 	LeaderState LeaderState
 	// Backups is the status of the scheduled backups. BackedUp holds the condition BackedUp, if the deployment has it.
@@ -57,13 +59,14 @@ type Input struct {
 	// backups, by cluster.
 	BacksUpFirst  bool
 	BackupsBefore map[string]rollout.Backup
-	// CollectsChanges means that the leader collects the objects that sites write. A site may then have writes that
-	// must reach the change feed before its unit is deleted.
+	// CollectsChanges means that the leader continuously collects the objects that sites write, and passes them on to
+	// external consumers. A unit may then have writes that must be collected before it is deleted.
 	CollectsChanges bool
-	// WaitsForSites means that changes wait for pre-checks and module downloads. It is false in a rehearsal, which has
-	// no real sites.
+	// WaitsForSites means that a change at a site first waits for module downloads, and for a pre-check, which tells
+	// whether the site is already failing. It is false in oprc-pm rehearse, which only simulates sites.
 	WaitsForSites bool
-	// group holds the inputs of all members. Group.Decide sets it.
+	// group holds the inputs of all deployments that are released together with this one, including this one.
+	// Group.Decide sets it.
 	group Group
 }
 
@@ -75,12 +78,12 @@ type Stored struct {
 	Units   []model.UnitStatus // sorted
 	// Revision is the deployment's newest revision, or nil if there is none yet.
 	Revision *model.Revision
-	// LastRestoreIndex is the log index of the newest restore after which records must be verified, or 0; see
-	// storage.RestoreToVerify.
+	// LastRestoreIndex is the Raft log index of the newest restore of the control plane's state that requires unit
+	// records to be verified, or 0; see storage.RestoreToVerify.
 	LastRestoreIndex uint64
 	// Restoring has the clusters whose objects are being restored.
 	Restoring map[string]rollout.RestoreStage
-	// Index and Format describe the state that this was read from.
+	// Index and Format are the Raft log index and the format version of the replicated state that this was read from.
 	Index  uint64
 	Format int
 }
@@ -89,8 +92,8 @@ type Stored struct {
 type LeaderState struct {
 	// SinceProgress is how long the rollout has made no progress.
 	SinceProgress time.Duration
-	// TimeInPhase is how long each unit has been in its phase. It is set only if the deployment has a rollout section,
-	// or if some clusters run an older revision.
+	// TimeInPhase is how long each unit has been in its phase. It is set only if the deployment has a rollout policy
+	// (Deployment.Rollout), or if some clusters run an older revision.
 	TimeInPhase map[storage.UnitRef]time.Duration
 	// QueueDelays says how long the deployment's changes have waited in the leader's call queue, by cluster.
 	// MaxQueueDelay is the longest of those waits since the rollout's last progress.
@@ -99,8 +102,8 @@ type LeaderState struct {
 	// Checks, PreChecks and SpotChecks hold the results of the check calls that the Decision fields of the same names
 	// have requested.
 	Checks, PreChecks, SpotChecks map[storage.UnitRef]rollout.Check
-	// TimePreparing is how long each cluster has been preparing for its change. ModuleFetches holds the state of each
-	// cluster's module download.
+	// TimePreparing is how long each cluster has been preparing for its change, with module downloads, backups and
+	// pre-checks. ModuleFetches holds the state of each cluster's module download.
 	TimePreparing map[string]time.Duration
 	ModuleFetches map[string]Fetch
 	// Messages holds the clusters' latest messages about units that are not running. It is set only

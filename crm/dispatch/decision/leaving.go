@@ -27,8 +27,8 @@ func markLeaving(leaving []plan.UnitAtStake, units []model.UnitStatus) {
 }
 
 // LeavingUnits returns the units that wait for their objects to be copied to other clusters, or are being deleted
-// because the copy is complete. successors are the receiving units that are running and reachable. late reports whether
-// another successor is still expected.
+// because the copy is complete. successors are the receiving units that are running and reachable. late means that some
+// other receiving unit is not running or not reachable yet.
 func (in Input) LeavingUnits(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
 	for _, stake := range in.Desired.LeavingUnits() {

@@ -20,10 +20,11 @@ type Pending struct {
 	Evictions map[string]*Eviction
 	// CannotLeave lists the clusters that the deployment could not leave when it was last asked to.
 	CannotLeave []string
-	// ClaimCluster is the cluster in which an existing volume claim of a new deployment was found, or "".
+	// ClaimCluster is the cluster in which a new deployment's PersistentVolumeClaim was found to exist already, or "".
 	ClaimCluster string
-	// begun holds the clusters that have accepted the change of some member of the deployment's group. revoked holds
-	// the clusters in which the group's change is revoked because the window closed.
+	// begun and revoked apply to a group of deployments that are released together. begun holds the clusters that have
+	// accepted the change of some member. revoked holds the clusters in which the group's change is revoked, because
+	// the cluster's maintenance window closed.
 	begun, revoked map[string]bool
 }
 
@@ -52,10 +53,10 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 	return p.addFound(s, moved, now)
 }
 
-// A control plane that was rebuilt from documents has no record of the units that its predecessor created, or of where
-// they are. It would create empty units next to them, and clients would reach the old and the new units at random. So
-// for each new deployment it searches the clusters for units whose note (crm.Note) names that deployment, and adopts
-// them; see crm/dispatch/search.go.
+// A control plane that was rebuilt from users' documents has no record of the units that its predecessor created, or of
+// where they are. It would create empty units next to them, and clients would reach the old and the new units at
+// random. So for each new deployment it searches the clusters for units whose note (crm.Note, metadata in Kubernetes)
+// names that deployment, and adopts them; see crm/dispatch/search.go.
 
 // foundText is the message in the record of a unit that was found running in a cluster without a record.
 const foundText = "found running, without a record of it"
@@ -98,10 +99,11 @@ func (s Stored) lastSeenIn(cluster string) *model.UnitStatus {
 	return u
 }
 
-// goBack completes the record of a unit that was found instead of last, the unit that we last saw at the site. This
-// means that the site has started from an old disk. So the record needs no verification, the other sites' records stay
-// trusted, and the rollout updates this site as usual. The record keeps the revision number of last. Otherwise a second
-// backup before that revision would be made, and would hold the old objects.
+// goBack completes found, the record of a unit that was found at a site instead of last, the unit that we last saw
+// there. This happens if the site has started from an old disk. The site is out of date, and our records are not. So
+// found needs no verification, the other sites' records stay trusted, and the rollout updates this site as usual. found
+// keeps the revision number of last. Otherwise a second backup before that revision would be made, and would hold the
+// old disk's objects.
 func goBack(found, last *model.UnitStatus, now time.Time) {
 	if last.UsesClaim() {
 		inherit(found, last)
@@ -154,9 +156,9 @@ func (p Pending) PlaceWhereFound(d *model.Deployment) {
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }
 
-// TakeFoundDefaults gives a deployment the defaults with which its discovered units were created, so that its plan
-// keeps those units. This also applies after the first plan, because a unit at a site is found only then. Once a
-// recorded unit has served, the recorded defaults stay.
+// TakeFoundDefaults handles a deployment whose units were found already running. It gives the deployment the set of
+// defaults with which those units were created, so that its plan keeps them. This also applies after the first plan,
+// because a unit at a site is found only then. Once a recorded unit has served, the recorded defaults stay.
 func (p Pending) TakeFoundDefaults(s *Stored) {
 	if slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return u.Served || u.Phase == model.UnitRunning }) {
 		return
@@ -169,8 +171,8 @@ func (p Pending) TakeFoundDefaults(s *Stored) {
 	}
 }
 
-// NoVolumeReason returns why a deployment falls back from a volume to memory, or "" if it does not. With Defaults.Safe,
-// a claim that is only slow to bind does not cause that fallback.
+// NoVolumeReason returns why a deployment must keep its objects in memory instead of on a volume, or "" if it need not.
+// With Defaults.Safe, a PersistentVolumeClaim that is only slow to bind does not cause that fallback.
 func (p Pending) NoVolumeReason(d *model.Deployment, units []model.UnitStatus) string {
 	if slices.ContainsFunc(units, plan.ServedOnVolume) {
 		return ""
@@ -179,8 +181,8 @@ func (p Pending) NoVolumeReason(d *model.Deployment, units []model.UnitStatus) s
 		if o.ClaimIsSlow && d.Defaults.Safe {
 			continue
 		}
-		// A deployment that sets odgm.volume has asked for one explicitly, so it may wait for its
-		// volume.
+		// A deployment that sets odgm.volume (Volume.Request) has asked for a volume explicitly. It waits for its
+		// volume, and does not fall back to memory.
 		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
 			return "cluster " + ref.Cluster + ": " + o.NoVolume
 		}

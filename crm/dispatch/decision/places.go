@@ -8,9 +8,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// settlePlaces matches the planned placement with the existing units. The plan says which cluster replaces which. The
-// state of the old units determines which of them keeps running until its replacement runs. The result is recorded, so
-// that it also applies under the next leader. It is pure.
+// settlePlaces completes planned, the clusters that the plan selects for a deployment; before is the recorded
+// selection. If the deployment moves, the plan says which cluster replaces which. settlePlaces uses the state of the
+// old units to decide which of them keeps running until its replacement runs. The result is recorded, so that it also
+// applies under the next leader. It is pure.
 func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatus) (places []model.PlacedCluster, moves []status.Movement) {
 	places = slices.Clone(planned)
 	for i := range places {
@@ -32,9 +33,9 @@ func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatu
 	return places, moves
 }
 
-// replaced returns the cluster whose unit keeps running while the deployment moves away from the cluster from. That is
-// from itself if its unit is running or it replaced no other cluster. Otherwise it is the cluster that from was meant
-// to replace.
+// replaced returns the cluster whose unit keeps running while the deployment moves away from from.Cluster, or "" if
+// there is none. Usually that is from.Cluster. But if its unit is not running, and it was itself still taking over from
+// another cluster, the unit in that other cluster keeps running.
 func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []model.UnitStatus) string {
 	serves := slices.ContainsFunc(units, func(u model.UnitStatus) bool {
 		return u.Cluster == from.Cluster && u.Phase == model.UnitRunning

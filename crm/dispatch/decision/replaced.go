@@ -11,8 +11,8 @@ import (
 )
 
 // ReplacesProvenRevision reports whether a new release is about to replace a proven revision. A revision is proven if
-// it has passed in some clusters and waits only for the windows of others. Applying an earlier version again does not
-// count as a release.
+// it has passed in some clusters, and waits only for the maintenance windows of the others. Applying an earlier version
+// again does not count as a release.
 func (g Group) ReplacesProvenRevision() bool {
 	oldest := g.OldestMember()
 	if oldest.Stored.Revision == nil || g.any(Input.keepsProven) {
@@ -24,8 +24,8 @@ func (g Group) ReplacesProvenRevision() bool {
 			return own == nil || !own.IsPlannedAs(in.Desired.Plan.Template, in.Desired.Plan.ClassSpec)
 		})
 	}
-	// A release needs an edit of the deployment or its package. Without one, the plan differs only because planning
-	// gives another result.
+	// A release needs an edit of the deployment or its package. If nobody has edited either, a plan that differs from
+	// the stored revisions only means that the planner now gives another result.
 	isEdited := func(in Input) bool {
 		return in.Stored.Revision == nil || changedSince(in.Stored, model.Revision{PackageResourceVersion: in.Stored.Package.ResourceVersion}) != ""
 	}
@@ -44,8 +44,9 @@ func (in Input) keepsProven() bool {
 	return !isRelease || isPaused || in.VerificationLimits.blocksAll()
 }
 
-// FinalCheckCalls returns the check calls to make before a proven revision is replaced. They cover the checks of all
-// members, in a limited number of the clusters that the revision has changed.
+// FinalCheckCalls returns the calls of the rollout's check method to make before a proven revision is replaced. They
+// cover the check of every deployment in g, in at most rollout.MaxRechecks of the clusters that the revision has
+// changed.
 func (g Group) FinalCheckCalls() (calls []CheckCall) {
 	var clusters []string
 	for _, in := range g {
@@ -73,8 +74,9 @@ func (in Input) answers(u model.UnitStatus) bool {
 	return u.Phase == model.UnitRunning && u.Fullness() == "" && in.Site(u.Cluster).Link == rollout.Online
 }
 
-// AcceptOrRejectRevision returns the write that marks the newest revision as provisionally good. If failure is not nil,
-// because the revision's final check has failed, the write marks it as rejected instead.
+// AcceptOrRejectRevision returns the write that marks the newest revision as provisionally good, so that a rollback can
+// return to it although it has not run in all clusters. If failure is not nil, because the revision's final check has
+// failed, the write marks it as rejected instead.
 func (g Group) AcceptOrRejectRevision(failure *model.Rejection) Write {
 	w := g.guards()
 	for i, in := range g {

@@ -19,34 +19,37 @@ type Result struct {
 	Err  error
 	// CRMID is the CRM's id of a deployed unit.
 	CRMID string
-	// FoundUnit is the note of a unit of the deployment that runs in the cluster but has no record.
+	// FoundUnit is set if the cluster runs a unit of the deployment that has no record. It is that unit's note, the
+	// metadata in Kubernetes that names its deployment.
 	FoundUnit *crm.Note
 	// Observation is the result of a CallVerify.
 	Observation *UnitObservation
-	// Verdict is the unit's phase and message, as a status call found them. A refused change call sets only its Phase,
-	// and a failed deploy call only its NoVolumeReason. ReplacesMessage means that the verdict's message may replace the
-	// recorded message.
+	// Verdict is the unit's phase and message, as a status call found them. A refused change call sets only
+	// Verdict.Phase, and a failed deploy call only Verdict.NoVolume. ReplacesMessage means that the verdict's message
+	// may replace the recorded message.
 	unitphase.Verdict
 	ReplacesMessage bool
 	// GridMayStillRun means that the cluster confirmed the unit's deletion, but we cannot see whether its data grid has
 	// stopped.
 	GridMayStillRun bool
-	// SiteReplaced is when the site was last joined with --replace. It is stored in model.UnitStatus.SiteReplaced.
+	// SiteReplaced is when the site was last joined with --replace, by which a user confirms that its old volumes are
+	// gone. It is stored in model.UnitStatus.SiteReplaced.
 	SiteReplaced int64
 	// Content identifies the version of the unit that the call was made for.
 	Content string
-	// ComparisonError says why we could not find out whether the unit's successors in other clusters have its objects.
+	// ComparisonError applies to a unit whose objects move to other clusters. It says why we could not find out whether
+	// the units there, its successors, have all the objects.
 	ComparisonError string
-	// ObjectsCopied means that the unit's successors in other clusters have all its objects. CopiedAt is when they were
-	// seen to receive new objects.
+	// ObjectsCopied means that the unit's successors in other clusters have all its objects. CopiedAt is when the
+	// successors were seen to receive new objects.
 	ObjectsCopied bool
 	CopiedAt      time.Time
 	// Attempt and RetryAt are set for a failed call: the number of consecutive failures including
 	// this one, and the time of the retry.
 	Attempt uint32
 	RetryAt time.Time
-	// Revoked means that no call was made, because the cluster's window closed before the change began. MayHaveArrived
-	// means that we cannot see whether an earlier call for this change has reached the cluster.
+	// Revoked means that no call was made, because the cluster's maintenance window closed before the change began.
+	// MayHaveArrived means that we cannot see whether an earlier call for this change has reached the cluster.
 	Revoked, MayHaveArrived bool
 	// IsRepeatedFailure means that the call failed like the previous one, so its error is already recorded.
 	IsRepeatedFailure bool

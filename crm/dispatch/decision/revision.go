@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// sign sets the time, author and cause of the members' new revisions, and of the rejections that come with them. It
-// also copies each member's revision history from its rollout.Situation into its Input.
+// sign sets the time, author and cause of the new revision of each deployment in g, and of the rejections of the
+// revisions that a rollback undoes. It also copies each deployment's revision history from its rollout.Situation into
+// its Input.
 func (g Group) sign(situations rollout.Group) {
 	var by model.ChangedBy
 	var begun []int
@@ -61,8 +62,8 @@ func senderOf(s Stored, changed string) model.ChangedBy {
 }
 
 // causeOf returns the cause to record for a new revision that has the same content as an earlier one, or "". It is not
-// used for a rollback to a good revision. The cause names a rollback only if one was requested, and not if a user just
-// applies an old document again.
+// used for a rollback to a good revision, one that has passed its rollout. The cause names a rollback only if one was
+// requested, and not if a user just applies an old document again.
 func causeOf(d *model.Deployment, revision model.Revision, history rollout.History) string {
 	cause := ""
 	for _, earlier := range history {
@@ -77,8 +78,8 @@ func causeOf(d *model.Deployment, revision model.Revision, history rollout.Histo
 	return cause
 }
 
-// changedSince returns which change led to a new revision. A generation that was already acted on
-// does not count as a change.
+// changedSince returns whether a change of the deployment, of its package, or of both led to a new revision, or "" if
+// neither changed. The deployment counts as changed only if no rollout has acted on its current generation yet.
 func changedSince(s Stored, revision model.Revision) string {
 	if s.Revision == nil {
 		return ""
@@ -120,8 +121,9 @@ func nameOf(revision model.Revision, pkg string) string {
 	return name
 }
 
-// revisionToStore returns the newest revision if it is new or has changed, and otherwise nil. A good revision stores
-// the deployment document that it last passed with, so that a rollback returns to that document's clusters.
+// revisionToStore returns the newest revision if it is new or has changed, and otherwise nil. A good revision, one that
+// has passed its rollout, stores the deployment document that it last passed with. So a rollback returns to the
+// clusters that this document selects.
 func (in Input) revisionToStore(roll rolloutResult) *model.Revision {
 	revision, d, p := roll.Update, &in.Stored.Deployment, &in.Desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
@@ -178,8 +180,8 @@ func (in Input) rejection(s *model.RolloutStatus) *model.Rejection {
 	return why
 }
 
-// dropUnused marks unused old revisions for deletion whenever a new revision is created. A revision of a group stays as
-// long as any member uses it.
+// dropUnused marks unused old revisions for deletion whenever a new revision is created. If deployments are released
+// together as a group, a revision stays as long as any member uses it.
 func (g Group) dropUnused(decisions []Decision) {
 	if first := decisions[0].revision; first == nil || first.Revision == g[0].Stored.Deployment.Revision {
 		return

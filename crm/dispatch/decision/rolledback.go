@@ -8,7 +8,7 @@ import (
 )
 
 // automaticRollback describes the rollback that the leader made on its own, for the status. It returns the zero value
-// if there was none, or if a user has changed a member or the package since.
+// if there was none, or if a user has since changed a deployment in g or its package.
 func (g Group) automaticRollback(situations rollout.Group) (none model.AutomaticRollback) {
 	for i, in := range g {
 		if !in.Stored.isAsRolledBack(&situations[i].Update) {

@@ -20,7 +20,7 @@ type rolloutResult struct {
 	moves  []status.Movement
 }
 
-// decideRollout decides which revision each cluster should get, and returns one result for each member.
+// decideRollout decides which revision each cluster should get, and returns one result for each deployment in g.
 func (g Group) decideRollout() []rolloutResult {
 	rolls, subjects := make([]rolloutResult, len(g)), make([]rollout.DeploymentInput, len(g))
 	for i := range g {
@@ -133,8 +133,8 @@ func (r rolloutResult) assign(desired status.Desired, places []model.PlacedClust
 	return desired
 }
 
-// markChecks updates InWave, FailsCheck and Unchecked in the unit records, which must be sorted. It returns the check
-// calls to make.
+// markChecks copies the state of the rollout's check into the unit records, which must be sorted: InWave, FailsCheck
+// and Unchecked. It returns the check calls to make.
 func (r rolloutResult) markChecks(desired status.Desired, units []model.UnitStatus) (checks []CheckCall) {
 	for i, step := range r.Steps {
 		name := r.Clusters[i].Name
@@ -161,11 +161,12 @@ func (r rolloutResult) markChecks(desired status.Desired, units []model.UnitStat
 	return checks
 }
 
-// renumber updates the revision number in the records of units that keep running the same thing. units must be sorted.
+// renumber updates the revision number in the records of units whose content does not change. units must be sorted.
 //
-// A unit gets the good revision's number if it would otherwise count as rejected as soon as another revision is good. A
-// group member's unit that already got its content from a revision that has not passed gets the newest revision's
-// number, when the release reaches its site.
+// There are two cases. First, a unit may run the content of the good revision (the newest that has passed) under the
+// number of a rejected one. It gets the good revision's number, or it would count as rejected as soon as another
+// revision becomes good. Second, the unit of a group's member may already have the newest content, from an earlier
+// revision that has not passed. It gets the newest revision's number when the release reaches its site.
 func (r rolloutResult) renumber(units []model.UnitStatus) {
 	for i := range r.Clusters {
 		c, number := &r.Clusters[i], r.Policy.Good
@@ -198,7 +199,8 @@ func (r rolloutResult) begins() map[uint64][]string {
 	return begins
 }
 
-// holds returns why each cluster has to wait for its most urgent change. Clusters that do not wait have no entry.
+// holds returns, for each cluster whose next change has to wait, the reason for that wait. If several changes wait in a
+// cluster, it is the reason for the most urgent one.
 func (r rolloutResult) holds() map[string]rollout.Hold {
 	var holds map[string]rollout.Hold
 	for i, step := range r.Steps {

@@ -7,12 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The legacy package manager chooses a shard type and does not store it. A unit that is added later
-// must have the same type, or it gets no objects. So the type is read from the ClassRuntime when an
-// adopted unit is first seen in Kubernetes.
+// The legacy package manager, which oprc-pm replaces, chooses a shard type for a deployment's data grids and does not
+// store it. A unit that is added later must have the same type, or it gets no objects. So when a unit adopted from the
+// legacy package manager is first seen in Kubernetes, the type is read from its ClassRuntime resource.
 
-// LegacyShardType returns the shard type that was read. It returns "" if none was read or the
-// deployment already has one.
+// LegacyShardType returns the shard type that a status call has read from an adopted unit's ClassRuntime. It returns ""
+// if none was read, or if the deployment already has a shard type.
 func (p Pending) LegacyShardType(d *model.Deployment) string {
 	if d.ShardType != "" || d.ODGM != nil && d.ODGM.ShardType != nil {
 		return ""
@@ -25,9 +25,9 @@ func (p Pending) LegacyShardType(d *model.Deployment) string {
 	return ""
 }
 
-// ReopenAdoption returns the records with their adoption reopened, so that they are matched again with the units of the
-// next plan. To lose no pending change, it returns nil unless all units come from the legacy package manager and
-// already run what p wants.
+// ReopenAdoption returns the records with their Adoption set back to open, so that they are matched again with the
+// units of the next plan. That would drop any pending change. So it returns nil unless all units come from the legacy
+// package manager and already run what p wants.
 func ReopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
 	units = slices.Clone(units)
 	for i := range units {

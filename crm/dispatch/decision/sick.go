@@ -13,8 +13,9 @@ import (
 // Some facts describe a deployment at a site, and must outlive each single unit there. So each unit record passes them
 // on to the record that replaces it.
 
-// markTroubles sets two fields in the sorted unit records: Trouble, which says why the deployment does not work at a
-// site, and StartedEmpty. It returns the time until one of them would change without any event, or 0 for never.
+// markTroubles sets two fields in the sorted unit records. Trouble says why the deployment does not work at a site, and
+// StartedEmpty means that the unit's volume has recently lost its files. markTroubles returns the time until one of the
+// fields would change without any event, or 0 for never.
 func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutStatus) (again time.Duration) {
 	hasStopped := rollout != nil && rollout.Phase == model.RolloutFailed
 	for i := range units {
@@ -47,8 +48,8 @@ func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutSt
 	return again
 }
 
-// awaitsProof reports whether a unit at a site that was sick before its change still has to pass a check. The site does
-// not count as recovered just because the unit is running.
+// awaitsProof applies to a site that was already failing before its change. It reports whether the unit there still has
+// to pass the rollout's check. The site does not count as recovered just because the unit is running.
 func (in *Input) awaitsProof(u *model.UnitStatus) bool {
 	ref := storage.RefOf(*u)
 	return u.Excuse != "" && in.Stored.Deployment.Check() != nil && !in.LeaderState.Checks[ref].Okay && !in.LeaderState.PreChecks[ref].Okay
@@ -77,7 +78,8 @@ func (in *Input) formerTrouble(u *model.UnitStatus) string {
 }
 
 // markExcuses copies the rollout's findings about each site into the sorted unit records: whether the site was already
-// sick (Excuse), and whether it returns to its previous revision (Setback). It returns the pre-checks that are due.
+// failing before its change (Excuse), and whether it returns to its previous revision (Setback). It returns the
+// pre-checks that are due, which call the running revision's check before a change.
 func (r rolloutResult) markExcuses(units []model.UnitStatus) (preChecks []CheckCall) {
 	for i, step := range r.Steps {
 		c := &r.Clusters[i]
@@ -122,8 +124,9 @@ func inherit(u, old *model.UnitStatus) {
 	u.Losses = old.Losses
 }
 
-// firstTrial handles a member whose revision became good before any site ran it. It returns the writes that confirm the
-// revision once a site has passed with it, or that revoke its good status if the first site has failed.
+// firstTrial applies to a group of deployments that are released together. A revision of the group can become good
+// (count as passed) before any site has run one member's part of it. firstTrial returns the writes that confirm such a
+// revision once a site has passed with that part, or that revoke its good status if the first site has failed.
 func (g Group) firstTrial() (writes []Write) {
 	for i := range g {
 		passed, doubted := g[i].History.EvaluateUntried(g[i].Units)

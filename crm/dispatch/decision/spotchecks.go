@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A spot check calls the check of the running revision between releases. A failure is recorded in CheckFailure only to
-// inform users: no rollout reads that field.
+// A spot check calls the rollout check (a method of the class) of the running revision between releases. A failure is
+// recorded in the unit's CheckFailure only to inform users: no rollout reads that field.
 
 // markSpotChecks updates CheckFailure in the sorted unit records, and returns the spot checks that may be called.
 func (in *Input) markSpotChecks(roll rolloutResult, units []model.UnitStatus) (calls []CheckCall) {

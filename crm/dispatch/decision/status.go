@@ -7,7 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// applyCondition copies the result of a status call into a record. Each part of the record has a function of its own.
+// applyCondition copies the result of a status call into a record. Each struct that the record embeds is updated by one
+// of the observe functions below.
 func applyCondition(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 	before := record
 	record.UnitStorage = observeStorage(&before, o, now)
@@ -23,7 +24,8 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 		record.Reason, record.Message, record.Part, record.Function = o.Reason, o.Message, o.Part, o.Function
 	}
 	record.Stuck = o.Stuck
-	// A pod that stops later is part of no change.
+	// OldPods stays set only from the moment that the unit starts running until its old pods are gone. A pod that stops
+	// at any later time has nothing to do with a change of the unit.
 	record.OldPods = o.OldPods && o.Phase == model.UnitRunning && (before.OldPods || before.Phase != o.Phase)
 	return record.WithReason() // as it will be read
 }
@@ -48,14 +50,17 @@ func observeStorage(before *model.UnitStatus, o Result, now time.Time) model.Uni
 	if o.Claim == model.OtherClaim(next.Volume.Claim) {
 		next.Claim = o.Claim
 	}
-	// While the guard is silent, the last id stays, unless the volume is expected to be another one.
+	// The volume's id comes from the guard, a sidecar in the data grid's pod. If the guard has not answered, keep the
+	// last id, unless the unit now uses another PersistentVolumeClaim or the site was replaced.
 	if o.VolumeID != "" || next.Claim != before.Claim || next.SiteReplaced != before.SiteReplaced {
 		next.VolumeID = o.VolumeID
 	}
 	return next
 }
 
-// observeProtection records the guard's report, and when a volume has lost its files. seen is the result of observeStorage.
+// observeProtection records what the guard sidecar reports about the unit's disk. If the volume's id has changed
+// unexpectedly, the volume has lost its files, and observeProtection records the time. seen is the result of
+// observeStorage.
 func observeProtection(before *model.UnitStatus, seen model.UnitStorage, o Result, now time.Time) model.UnitProtection {
 	next := before.UnitProtection
 	if o.Disk != nil {
@@ -71,7 +76,7 @@ func observeProtection(before *model.UnitStatus, seen model.UnitStorage, o Resul
 	return next
 }
 
-// observeRollout records that a unit has run at its site.
+// observeRollout clears Untried once a status call shows the unit running at its site.
 func observeRollout(before *model.UnitStatus, o Result) model.UnitRollout {
 	next := before.UnitRollout
 	next.Untried = next.Untried && o.Phase != model.UnitRunning
@@ -83,7 +88,8 @@ func observeProcess(before *model.UnitStatus, o Result) model.UnitCall {
 	next, runs := before.UnitCall, o.Phase == model.UnitRunning
 	next.Modules = cmp.Or(o.Modules, next.Modules)
 	next.Modules.NeverRan = next.Modules.NeverRan && !runs
-	// Modules can keep a unit from running that has served for long, such as an adopted one.
+	// A unit may have served for long and still not count as running, because its WebAssembly modules fail to load. An
+	// adopted unit is an example.
 	mayHaveRun := next.Modules.GridPod != "" && !next.Modules.NeverRan
 	next.Served = next.Served || before.Stateful && (before.Phase == model.UnitRunning || runs || mayHaveRun)
 	switch {
@@ -92,7 +98,8 @@ func observeProcess(before *model.UnitStatus, o Result) model.UnitCall {
 	case before.Volume != nil: // the data grid accepts writes, even if the functions are not running
 		next.Served, next.GridPod = true, o.Process
 	case runs, next.GridPod != "" && o.Modules.GridPod == o.Process:
-		// A restart is reported at once, although the modules may take minutes to load, or never do.
+		// Record the new process at once, so that a restart of the data grid is reported even if its modules take
+		// minutes to load, or never do.
 		next.GridPod = o.Process
 	}
 	if o.Process == next.GridPod {
@@ -101,8 +108,9 @@ func observeProcess(before *model.UnitStatus, o Result) model.UnitCall {
 	return next
 }
 
-// hasNewVerdict reports whether a status call has news about the modules, or about a new process on a volume. The message
-// says what that is. But a running unit keeps a message that is about something else than its modules.
+// hasNewVerdict reports whether the message of a status call must be recorded because the state of the unit's
+// WebAssembly modules has changed, or because a data grid on a volume has a new process. As an exception, a change of
+// the modules does not replace a running unit's message about something else.
 func hasNewVerdict(before *model.UnitStatus, o Result) bool {
 	keepsMessage := o.Phase == model.UnitRunning && before.Message != "" && before.Message != before.Modules.Message
 	hasNewModules := cmp.Or(o.Modules, before.Modules) != before.Modules

@@ -11,10 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// After a restore or an import, the clusters may run something newer than the documents describe. Reconciling would
-// then change all clusters at once, and bypass any rollout policy. So such records are not trusted until a CallVerify
-// has compared them with their clusters (crm/dispatch/verifycall.go). A difference blocks all changes of the deployment
-// until a user decides.
+// After the control plane's state was restored from a backup or imported, the clusters may run something newer than the
+// deployment documents describe. Reconciling would then change all clusters at once, and bypass any rollout policy. So
+// the unit records are not trusted until a CallVerify has compared them with their clusters
+// (crm/dispatch/verifycall.go). A difference blocks all changes of the deployment until a user decides.
 
 // WasRestored reports whether a restore has replaced the deployment's records, and they have not been marked for
 // verification yet.
@@ -73,7 +73,7 @@ func (v verifier) isRecorded(record model.UnitStatus) bool {
 	return exists
 }
 
-// hasPassed reports whether the newest stored revision is good.
+// hasPassed reports whether the newest stored revision has passed its rollout.
 func (v verifier) hasPassed() bool {
 	return v.Stored.Revision != nil && v.Stored.Revision.GoodSince != nil
 }
@@ -101,8 +101,9 @@ func (v verifier) recordedFunctions(record model.UnitStatus) string {
 	return ""
 }
 
-// adopt moves a record from the state Differs to Found, so that it no longer blocks changes. It does so if the unit
-// runs what the newest revision asks for, or if a user has overridden the difference by resuming the rollout.
+// adopt changes a record's verification state from Differs to Found, so that the record no longer blocks changes. It
+// does so if the unit runs what the newest revision asks for, or if a user has overridden the difference by resuming
+// the rollout.
 func (v verifier) adopt(record *model.UnitStatus) {
 	p, seen := &v.Desired.Plan, record.Verification.Functions
 	runs := func(unit *model.DeploymentUnit) bool { return seen != "" && seen == v.digest(record.Cluster, unit) }
@@ -169,7 +170,8 @@ func (d verificationLimits) restrain(s *rollout.Situation, key string) {
 	for i := range s.Clusters {
 		s.Clusters[i].Unverified = d.BlocksChangesIn(s.Clusters[i].Name)
 	}
-	// After a user's override, a rollback stays forbidden even when the units that were found have been replaced.
+	// If a user has overridden a difference by resuming the rollout, a rollback stays forbidden even after the units
+	// that were found running have been replaced.
 	s.Policy.RollsBack = s.Policy.RollsBack && !d.keepsFound && !s.Update.Overrides
 	if len(d.differing) > 0 {
 		s.Policy.MismatchMessage = fmt.Sprintf("the documents do not match what runs in %s, as after a restore or an import, so nothing is changed; "+

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A rollout admits a change while the cluster's window is open, but the calls may come much later. So the unit's record
-// is marked with OldRevision, and the window is checked again before each call. If the window has closed while the old
-// version still serves, the change is revoked, and the cluster waits for the rollout to admit it again.
+// A rollout admits a change while the cluster's maintenance window is open, but the calls may come much later. So the
+// unit's record is marked with OldRevision, and the window is checked again before each call. If the window has closed
+// while the old version still serves, the change is revoked, and the cluster waits for the rollout to admit it again.
 
 // markRevocable sets OldRevision in the records that a decision has begun to change, so that the change can be revoked
 // if the window closes. before holds the records from before the decision, and units holds the new ones. Both are
@@ -94,9 +94,9 @@ func revoke(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 	return withMessage(enter(record, phase, "", now), model.ReasonWindowClosed, "its window closed before the change had begun")
 }
 
-// RevokeTogether makes sure that a closing window revokes the changes of all members of a group at a site, or of none.
-// Once the site has accepted one member's change, the other changes go ahead. Until every member's call has a result,
-// the revocations stay pending and are not recorded.
+// RevokeTogether applies to a group of deployments that are released together. It makes sure that a closing window
+// revokes the changes of all members at a site, or of none. Once the site has accepted one member's change, the other
+// changes go ahead. Until every member's call has a result, the revocations stay pending and are not recorded.
 func RevokeTogether(members []Stored, pending []Pending) {
 	begun, revoked, silent := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for i := range members {
@@ -124,8 +124,8 @@ func RevokeTogether(members []Stored, pending []Pending) {
 	maps.DeleteFunc(revoked, func(cluster string, _ bool) bool { return silent[cluster] })
 }
 
-// interrupts reports whether a record has a revocable change that replaces a serving unit. The first unit of a new
-// member replaces nothing, so it is revoked or deployed according to what happens to the other members.
+// interrupts reports whether a record has a revocable change that replaces a serving unit. The first unit of a group's
+// new member replaces nothing, so it is revoked or deployed according to what happens to the other members.
 func interrupts(record model.UnitStatus, units []model.UnitStatus) bool {
 	return record.OldRevision != 0 && servingUntil(record, units) != ""
 }

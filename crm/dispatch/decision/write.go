@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Write holds the content of one Raft command: what to record about each member of a group, or about a single
-// deployment.
+// Write holds the content of one Raft command: what to record about a single deployment, or about each member of a
+// group of deployments that are released together.
 type Write []storage.RecordUnitStatus
 
 // Command returns the write as a command.
@@ -47,8 +47,9 @@ func (g Group) Writes(decisions []Decision) (writes []Write) {
 	if !slices.ContainsFunc(whole, changesAnything) {
 		return writes
 	}
-	// The status records that a restore or an override has been handled. So it must not be written before the unit
-	// records that result from that restore or override.
+	// The deployment's status records that a restore of the state, or a user's override of a failed verification, has
+	// been handled. So the status must not be written before the unit records that result from that restore or
+	// override.
 	verifies := g.any(func(in Input) bool { return in.Stored.WasRestored() || in.Stored.Deployment.IsOverridden() })
 	return append(writes, whole.split(verifies)...)
 }

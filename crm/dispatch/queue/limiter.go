@@ -9,12 +9,12 @@ import (
 
 // Each call to a cluster needs a slot to start, so that the leader starts no more calls than its CPU can handle. The
 // slot is freed after SlotTimeout even if the call continues, because waiting for a distant or hung cluster takes no
-// CPU time. But while the leader is overloaded, the call may be slow for that reason, so it keeps its slot for up to
-// maxSlotTime.
+// CPU time. But while the leader is overloaded, the overload may be what slows the call, so the call keeps its slot for
+// up to maxSlotTime.
 const SlotTimeout, maxSlotTime = 100 * time.Millisecond, 5 * time.Second
 
-// LimitKey identifies a per-cluster limit on the calls in flight. Checks and reads have separate limits, so that a
-// method that hangs delays no change.
+// LimitKey identifies a per-cluster limit on the calls in flight. Rollout checks and reads have limits of their own, so
+// that a check whose method hangs delays no change of a unit.
 type LimitKey struct {
 	Cluster string
 	Kind    CallKind
@@ -33,7 +33,7 @@ const (
 // clusterLimit limits the calls of one kind in flight to one cluster, so that a hung cluster delays no other.
 type clusterLimit struct {
 	running int
-	// parked holds the tickets that were next to start, but found the limit reached.
+	// parked holds the tickets (queued calls) that were next to start, but had to wait because this limit was reached.
 	parked ticketQueue
 }
 
@@ -64,8 +64,8 @@ type CallLimiter struct {
 	period lagSample
 }
 
-// lagPeriod is the minimum length of a measuring period of hasLagged. In the period after one in which the leader
-// lagged, a call keeps its slot for up to slotTimeAfterLag. That time is short, because the call may hang.
+// lagPeriod is the minimum length of a measuring period of hasLagged. If the leader lagged in the previous period, a
+// call keeps its slot for up to slotTimeAfterLag. That time is short, because the call may be hanging.
 const lagPeriod, slotTimeAfterLag = 2 * time.Second, 500 * time.Millisecond
 
 // lagSample describes a measuring period. before is the leader's total lag when the period began, and followsLag means
@@ -200,8 +200,9 @@ func (s *CallLimiter) startSlotTimer() (end func()) {
 	return end
 }
 
-// hasLagged reports whether the leader was stalled for more than 5% of the last measuring period. Without this memory,
-// every brief moment without lag would admit more calls, and all calls would take longer. The caller holds mu.
+// hasLagged reports whether the leader was stalled for more than 5% of the last measuring period. If only the current
+// lag counted, every brief moment without lag would admit more calls, and all calls would take longer. The caller holds
+// mu.
 func (s *CallLimiter) hasLagged() bool {
 	if took := time.Since(s.period.began); took >= lagPeriod {
 		lag := s.lag()

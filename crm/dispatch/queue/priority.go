@@ -49,8 +49,8 @@ type ticketQueue [NumPriorities]priorityLevel
 
 // priorityLevel holds the tickets of one priority.
 type priorityLevel struct {
-	// next lists the deployment keys that have tickets, in the order in which they are served. The first fresh keys in
-	// it have not been served yet.
+	// next lists the deployment keys that have tickets, in the order in which they are served. fresh is the number of
+	// keys at the front of next that have not been served yet.
 	next    []string
 	fresh   int
 	tickets map[string][]*Ticket

@@ -9,15 +9,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// WorkQueue hands out keys to workers. Only one worker has a key at a time. If a key is added while a
-// worker has it, it is handed out again afterward. Keys can be added with a delay; all delays share
-// one timer.
+// WorkQueue hands out keys to workers. Only one worker has a key at a time. If a key is added while a worker has it, it
+// is handed out again afterward. Keys can be added with a delay; all delays share one timer.
 //
-// Urgent keys, which had a change, go before routine keys, so a full resync does not
+// Urgent keys, whose deployments have changed, go before routine keys, so a periodic resync of all deployments does not
 // delay a user's change. Routine keys still get a fixed share, so they do not starve.
 //
-// client-go's workqueue does not fit: its Add takes no priority, it cannot cancel a delay, and a
-// leader run could not wait for its timer goroutine.
+// client-go's workqueue does not fit: its Add takes no priority, it cannot cancel a delay, and a node that loses
+// leadership could not wait for its timer goroutine to exit.
 type WorkQueue struct {
 	// wake tells the timer goroutine that an earlier delay was added.
 	wake chan struct{}

@@ -72,11 +72,12 @@ func (a CallEnded) next(t *Timing, s State, m TimeAndJitter) State {
 }
 
 const (
-	// fencedMax limits the backoff of a call that the CRM refused as coming from a former leader. The store says that
-	// this node is the leader, so an operator has to fix something, and will then expect progress soon.
+	// fencedMax limits the backoff of a call that the CRM refused as coming from a former leader. This node really is
+	// the leader, so such a refusal lasts until an operator fixes its cause. The operator then expects the call to be
+	// retried soon.
 	fencedMax = time.Minute
-	// eagerComparisons is how many times a unit's objects are compared with those of its successors before the interval
-	// between comparisons doubles.
+	// eagerComparisons applies to a unit whose objects move to its successors, the units that take over in other
+	// clusters. It is how many times their objects are compared before the interval between comparisons doubles.
 	eagerComparisons = 10
 )
 
@@ -86,8 +87,8 @@ func (a CallEnded) delay(t *Timing, s *State, m TimeAndJitter) time.Duration {
 	case a.IsOutdated, outcome == revoked:
 		return 0
 	case outcome == refused && a.Result.Call == decision.CallChange:
-		// Retry a refused change at least as often as a poll, because only the change call finds out whether the unit
-		// still serves.
+		// Retry a refused change at least as often as a unit is polled. A unit gets no polls while its change is
+		// pending, so only the change call finds out whether it still serves.
 		return m.jitter(min(t.RefusedRetryInterval, t.SettledPollInterval), 0.1)
 	case outcome == refused:
 		return m.jitter(t.RefusedRetryInterval, 0.1)
@@ -181,7 +182,8 @@ func (a CallEnded) pollsBefore(t *Timing, polls int) int {
 // confirm counts a deletion that the cluster has confirmed.
 func (a CallEnded) confirm(t *Timing, d *deletion, now time.Time) {
 	if a.CannotSeeGridStop && !d.lingers {
-		// Wait until the data grid must have stopped, because a second data grid beside it would confuse the gateways.
+		// Wait until the deleted data grid must have stopped, because a second data grid beside it would confuse the
+		// cluster's gateways.
 		d.lingers, d.uncertainUntil = true, now.Add(max(t.GridShutdownTime, d.uncertainUntil.Sub(now)))
 	}
 	if now.Before(d.uncertainUntil) {
@@ -189,8 +191,9 @@ func (a CallEnded) confirm(t *Timing, d *deletion, now time.Time) {
 	}
 }
 
-// idlePollsBeforeWatchOnly is how many polls in a row must find nothing to do before a watch replaces polling. One is
-// not enough, because the ClassRuntime resource is not watched, and the CRM updates it after the pods.
+// idlePollsBeforeWatchOnly is how many polls in a row must find nothing to do before a Kubernetes watch replaces
+// polling. One is not enough: the unit's ClassRuntime resource is not watched, and the CRM updates it only after the
+// pods have changed.
 const idlePollsBeforeWatchOnly = 2
 
 // countIdlePoll counts the polls that found nothing to do, and stops regular polling once the watch can replace it.

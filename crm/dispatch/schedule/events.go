@@ -65,8 +65,9 @@ func (e RecordInherited) next(t *Timing, s State, m TimeAndJitter) State {
 		s.due = m.Now.Add(m.within(t.SettledPollInterval)) // a new leader must not poll all units at once
 	}
 	if !decision.IsSettled(*e.Before) {
-		// The earlier leader's last call may have been a deploy call that can still reach the CRM. That is also
-		// possible for a unit that was accepted, then marked for deletion, and then wanted again.
+		// The earlier leader's last call may have been a deploy call that can still reach the CRM. This holds even for
+		// a unit that the CRM has already accepted, because such a unit is deployed again if it was marked for deletion
+		// and then wanted again.
 		s.deletion.uncertainUntil = m.Now.Add(t.LateDeployPeriod)
 	}
 	return s
@@ -102,8 +103,9 @@ func (ClusterReturned) next(_ *Timing, s State, _ TimeAndJitter) State {
 
 // CallQueued is the event that a call for the unit was put into the call queue.
 type CallQueued struct {
-	// ComparesObjects means that the call compares the unit's objects with those of its successors. IsWatched means
-	// that an active watch reports each change of the unit from now on.
+	// ComparesObjects means that the call compares the unit's objects with those of its successors, the units that take
+	// over in other clusters. IsWatched means that an active Kubernetes watch reports each change of the unit from now
+	// on.
 	ComparesObjects, IsWatched bool
 }
 
@@ -121,8 +123,9 @@ func (CallWithdrawn) next(_ *Timing, s State, _ TimeAndJitter) State {
 	return s
 }
 
-// DeletionScheduled is the event that the unit's successors in other clusters have all its objects. It schedules the
-// deletion so that the data grid stops right after a periodic copy.
+// DeletionScheduled is the event that the unit's successors in other clusters have all its objects. Data grids copy new
+// objects to each other periodically, so the deletion is scheduled such that the unit's data grid stops right after
+// such a copy.
 type DeletionScheduled struct {
 	// CopiedAt is when the successors were seen to receive new objects, or zero if they were not.
 	CopiedAt time.Time

@@ -15,8 +15,8 @@ type State struct {
 	busy bool
 	// phase is the phase of the unit's record at the last reconcile, or empty if the record is gone.
 	phase model.UnitPhase
-	// failures counts the failed calls in a row, and polls the answers since the cluster accepted the unit. losses is
-	// how often the cluster has lost the unit since it was last seen there.
+	// failures counts the failed calls in a row. polls counts the cluster's answers since it accepted the unit. losses
+	// counts how often the cluster has reported the unit as missing since the last successful status call.
 	failures, polls, losses int
 	deletion                deletion
 	handover                handover
@@ -41,10 +41,11 @@ type handover struct {
 	// such calls.
 	compares    bool
 	comparisons int
-	// copiedAt is when the successors were seen to receive objects. A deletion at deleteAt stops the data grid just
-	// after a copy.
+	// copiedAt is when the successors were seen to receive objects, in one of the data grids' periodic copies. A
+	// deletion at deleteAt stops the unit's data grid just after such a copy.
 	copiedAt, deleteAt time.Time
-	// isTimed means that the deletion needs no further comparison: its time was chosen, or none could be chosen.
+	// isTimed means that the unit may be deleted without comparing its objects again. Either the time of the deletion
+	// was chosen, or no copy was observed to choose it by.
 	isTimed bool
 }
 
@@ -84,7 +85,8 @@ func (s *State) HasWatchEvent() bool { return s.watch.hasEvent }
 // ReliesOnWatch reports whether the unit is polled only after a watch event, or after WatchedPollInterval.
 func (s *State) ReliesOnWatch() bool { return s.watch.replacesPolling }
 
-// WasPolled reports whether the cluster has answered since it accepted the unit, or since the deletion began.
+// WasPolled reports whether the cluster has answered a call for the unit since it accepted the unit, or since the
+// unit's deletion began.
 func (s *State) WasPolled() bool { return s.polls > 0 }
 
 // DeleteConfirmations returns how often the cluster has confirmed a deletion that was not final.

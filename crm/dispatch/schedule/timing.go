@@ -67,11 +67,13 @@ func ExponentialDelay(low, high time.Duration, times int) time.Duration {
 	return low
 }
 
-// endDelay is the time from the delete call until the data grid has stopped: Kubernetes gives every pod two seconds.
+// endDelay is the time from the delete call until the data grid has stopped. Kubernetes gives a pod at least two
+// seconds to terminate.
 const endDelay = 2100 * time.Millisecond
 
-// endAfterCopy returns when to make the delete call so that a data grid stops right after a copy. copied is the time
-// of an observed copy. If it is zero, the call is due at once.
+// endAfterCopy returns when to make the delete call for a data grid that copies its objects to other clusters every
+// CopyPeriod, so that it stops right after a copy. copied is the time of an observed copy. If it is zero, the call is
+// due at once.
 func (t *Timing) endAfterCopy(copied, now time.Time) time.Time {
 	if copied.IsZero() || t.CopyPeriod <= 0 {
 		return now

@@ -19,16 +19,18 @@ type NeededCall struct {
 	Call string
 	// ClusterExists means that the unit's cluster is registered, and MayCall that its circuit breaker admits calls.
 	ClusterExists, MayCall bool
-	// AwaitsVerification means that the call would change something while the deployment's units are not verified.
+	// AwaitsVerification means that the call would change something, and that the deployment's unit records must first
+	// be verified against their clusters, as after a restore.
 	AwaitsVerification bool
 	// HasUnrecordedResult means that the result of the previous call is not recorded yet.
 	HasUnrecordedResult bool
-	// LacksSuccessors means that the call would delete a unit whose objects no other unit can take now.
+	// LacksSuccessors means that the call would delete a unit whose objects are moving to other clusters, and that none
+	// of the receiving units (its successors) is available now.
 	LacksSuccessors bool
 	// ComparesObjects means that the call compares the unit's objects with those of its successors.
 	ComparesObjects bool
-	// DesiredStateChanged means that the desired state has changed since the last poll of a unit that relies on a
-	// watch.
+	// DesiredStateChanged means that the unit's desired state has changed since its last poll. It is set only if a
+	// Kubernetes watch has replaced regular polls, because no watch reports such a change.
 	DesiredStateChanged bool
 }
 
@@ -44,8 +46,9 @@ const (
 	NoCallNeeded
 	// WaitForRegistration means that the cluster is not registered. Registering it queues the deployment.
 	WaitForRegistration
-	// WaitForVerification means that a restored or discovered record may not match its cluster. The wait ends when a
-	// verify call confirms the record, when a plan matches what the cluster runs, or when a user resumes the rollout.
+	// WaitForVerification means that a record may not match its cluster, because it was restored from a backup or
+	// created for a unit that was found running. The wait ends when a verify call confirms the record, when a plan
+	// matches what the cluster runs, or when a user resumes the rollout.
 	WaitForVerification
 	// WaitForPreviousCall means that another call for the unit is queued or in flight. The end of that call queues the
 	// deployment.
@@ -87,7 +90,8 @@ func (s *State) WaitsFor(n NeededCall, now time.Time) WaitReason {
 }
 
 // next makes the call due at once if the desired state has changed, or if the unit's objects must now be compared with
-// its successors. It cancels a scheduled deletion while the cluster cannot be called.
+// those of its successors. While the cluster cannot be called, it discards the time that was chosen for the unit's
+// deletion.
 func (n NeededCall) next(_ *Timing, s State, m TimeAndJitter) State {
 	switch s.WaitsFor(n, m.Now) {
 	case WaitForCluster:

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// credentialSocket is the name of the credential of callers who use the node's admin socket.
+// credentialSocket is the credential name that a caller has if it connects through the node's Unix admin socket.
 const credentialSocket = "socket"
 
 // isChange reports whether a request may change something. That includes a GET to Kubernetes with an Upgrade header,
@@ -61,7 +61,8 @@ func Audit(rq web.Request, r *web.ServedRoute) {
 		record.Objects = &count
 	}
 	if r.Verb == access.Write {
-		// Only a write gets a log index in its record. For a read, the header just shows how recent the response is.
+		// Only the audit record of a write gets the Raft log index from the response header. In the response to a read,
+		// that header just shows how recent the data is.
 		record.Index, _ = strconv.ParseUint(string(rq.Ctx.Response.Header.PeekBytes(web.HeaderIndex)), 10, 64)
 	}
 	stored, _ := rq.Ctx.UserValue(web.AuditDocumentsKey{}).([]string)

@@ -20,8 +20,8 @@ import (
 // errUnencryptedCredentials is returned for credentials that were sent unencrypted.
 var errUnencryptedCredentials = errors.New("the credentials came over plain HTTP, where others can read them: replace them (oprc-pm token rotate), and use HTTPS")
 
-// errNoAdmin is returned by a node that requires tokens before any exist. (The message suggests a
-// restore first: once an admin exists, a backup's tokens are not restored.)
+// errNoAdmin is returned if the node requires a token, but no admin has been created yet. The message suggests
+// restoring a backup first, because the tokens in a backup are not restored once an admin exists.
 var errNoAdmin = model.Errorf(model.CodeUnauthenticated, "this needs a token, and no admin exists yet: "+
 	"on the machine of this node, run `oprc-pm cluster snapshot restore FILE --data-dir DIR` if there is a backup, "+
 	"or else `oprc-pm access init --data-dir DIR`; DIR is the node's data directory")
@@ -86,7 +86,8 @@ func (h *Handlers) permit(rq web.Request, r *web.ServedRoute) error {
 	return refused.err
 }
 
-// describeOff returns, for error messages, the value of auth.mode that has turned authentication off for this request.
+// describeOff explains, for error messages, why authentication is off for this request. The text completes the phrase
+// "auth.mode is".
 func describeOff(rq web.Request) string {
 	if rq.Node.Config.Auth == config.AuthAuto {
 		return "auto and the caller is on loopback"

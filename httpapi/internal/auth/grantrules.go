@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A project's admin grants roles in that project, and creates and revokes its tokens. Anything that
-// concerns all projects, or other projects, is hidden from that admin.
+// The admin of a project may grant roles in that project, and create and revoke the project's tokens. Grants and tokens
+// of other projects, or for all projects, are hidden from that admin.
 //
-// A project's token has roles only in that project, no matter who grants them. So an admin who
-// takes one over, for example by rotating its secret, gains no rights, now or later.
+// A token that belongs to a project can have roles only in that project, no matter who grants them. So a project's
+// admin who takes over such a token, for example by rotating its secret, gains no further rights, now or later.
 
 // callerIn returns the request's caller, with the rights that the caller has in the state that r reads.
 func callerIn(rq web.Request, r storage.Reader) (*identity.Caller, error) {
@@ -70,7 +70,7 @@ func describeScope(project string) string {
 	return "in project " + project
 }
 
-// staysInProject refuses to give a project's token a role in another project.
+// staysInProject refuses a grant that would give a token of one project a role outside that project.
 func staysInProject(r storage.Reader, g model.Grant) error {
 	id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal(""))
 	if !isToken {

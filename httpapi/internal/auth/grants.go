@@ -135,9 +135,9 @@ func CreateGrant(rq web.Request) error {
 	return rq.AnswerValue(grantAnswer{g.ID(), g})
 }
 
-// matchesNobody returns why no caller can have the name in a grant, or "". Such a grant is still
-// stored, because the issuer or the token may be added later. The reason does not quote the name,
-// which may be a secret that was pasted in place of an ID.
+// matchesNobody returns the reason why the principal or group in a grant matches no possible caller, or "" if it may
+// match one. Such a grant is still stored, because the missing issuer or token may be added later. The reason does not
+// quote the name, which may be a secret that was pasted in place of an ID.
 func matchesNobody(node *web.Node, r storage.Reader, by *identity.Caller, g model.Grant) (string, error) {
 	// A project's admin must not learn which other tokens exist.
 	if id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal("")); isToken && managesAccess(by, model.AllProjects) {

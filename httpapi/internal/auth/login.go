@@ -132,17 +132,17 @@ func (h *Handlers) signIn(rq web.Request, shown issuers.Tokens) (answer model.To
 	return answer, nil
 }
 
-// groupsHaveRoles reports whether any group of the user's issuer may have been granted a role. If none has, it does not
-// matter that the user's groups are unknown.
+// groupsHaveRoles reports whether a role may have been granted to any group from the user's issuer. If not, the user
+// loses no rights when the issuer fails to report the user's groups, and needs no warning.
 func groupsHaveRoles(r storage.Reader, person issuers.SignedInUser) bool {
 	issuer, _, _ := strings.Cut(person.Principal, ":")
 	grants, err := storage.ListGrants(r)
 	return err != nil || slices.ContainsFunc(grants, func(g model.Grant) bool { return strings.HasPrefix(g.Group, issuer+":") })
 }
 
-// dropLogins deletes the oldest tokens of a user who has too many. It never deletes the newest,
-// although other tokens may have the same creation time to the second. If it fails, the next login
-// tries again.
+// dropLogins deletes a user's oldest login tokens, so that at most MaxLogins remain. newest is the ID of the token just
+// issued. That token is always kept, even if others were created in the same second. If the deletion fails, the next
+// login tries again.
 func dropLogins(rq web.Request, person, newest string) {
 	err := changeAccess(rq, func(r storage.Reader, seen uint64, _ web.Identity, _ access.Set) (storage.Command, error) {
 		tokens, err := storage.ListTokens(r)

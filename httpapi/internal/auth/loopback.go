@@ -48,8 +48,8 @@ func isProxied(h *fasthttp.RequestHeader) bool {
 	return false
 }
 
-// namesLoopback reports whether a Host header is localhost or a loopback address. The requests of a foreign web page to
-// its own origin cannot have such a header.
+// namesLoopback reports whether a Host header is localhost or a loopback address. This stops DNS rebinding: a web page
+// whose host name resolves to loopback still sends its own host name in the header.
 func namesLoopback(header []byte) bool {
 	if bytes.HasPrefix(header, []byte("127.0.0.1:")) {
 		return true // the usual case, without an allocation
@@ -62,7 +62,8 @@ func namesLoopback(header []byte) bool {
 	return err == nil && addr.Unmap().IsLoopback()
 }
 
-// explainAuto adds to a 401 why the default mode refused the request, and what to do about it.
+// explainAuto extends a 401 error with the reason why auth.mode auto, the default, required credentials for the
+// request, and with advice on what to do.
 func explainAuto(refusal error, why string) error {
 	explained := model.Errorf(model.CodeUnauthenticated, "auth.mode is auto, which admits only callers on the node's loopback without credentials, and %s. "+
 		"To serve others, start the node with --tls-dir DIR and give them tokens (docs/machines.md), or with --insecure, which lets everybody do everything. "+

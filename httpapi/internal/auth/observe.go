@@ -12,8 +12,8 @@ import (
 // maxObserved limits how many distinct refusals are tracked.
 const maxObserved = 4096
 
-// observedRefusals logs what enforce mode would refuse, once per combination of caller, route and
-// reason. The metrics have the counts.
+// observedRefusals is used while auth.mode is observe, which lets requests pass that auth.mode enforce would refuse. It
+// logs such a request once per combination of caller, route and reason. The metrics count all of them.
 type observedRefusals struct {
 	// mu guards logged.
 	mu     sync.Mutex

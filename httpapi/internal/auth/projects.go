@@ -79,7 +79,8 @@ func PutProject(rq web.Request, name string) error {
 }
 
 // storeProject stores a project. With isNew, the project must not exist yet. createdAt is used only if the project is
-// new. An import sets it, because backups of objects identify their project by its name and creation time.
+// new. A client that imports an exported project passes the original time, because backups of objects identify their
+// project by its name and creation time.
 func storeProject(rq web.Request, name string, limits *model.ProjectLimits, createdAt time.Time, isNew bool) error {
 	if !model.ValidProject(name) {
 		return web.InvalidField("name", "name must be up to 63 lower-case letters, digits and dashes, a letter first, not %q", web.Printable([]byte(name)))
@@ -115,8 +116,8 @@ func DeleteProject(rq web.Request, name string) error {
 		return model.Errorf(model.CodeConflict, "project %q is built in and cannot be deleted", name)
 	}
 	var p model.Project
-	// In every release, the state machine refuses to delete a project that has a grant. So first
-	// delete the roles of its tokens, in a separate command.
+	// The state machine refuses to delete a project that still has a grant, in every release of oprc-pm. So first
+	// delete the grants of the project's own tokens, in a separate command.
 	var roles []string
 	step := func(r storage.Reader, seen uint64, _ web.Identity, _ access.Set) (storage.Command, error) {
 		var there bool

@@ -35,8 +35,8 @@ func newTokenAnswer(t model.AccessToken, grants []model.Grant) model.TokenInfo {
 	return a
 }
 
-// rolesIn returns the highest role that the rights in each project amount to, or nil if there are
-// none.
+// rolesIn maps each project to the highest role that the given rights in that project amount to. It returns nil if
+// projects is empty.
 func rolesIn(projects map[string]access.Set) map[string]model.Role {
 	if len(projects) == 0 {
 		return nil
@@ -160,8 +160,8 @@ func answerSecret(rq web.Request, answer model.TokenInfo) error {
 	return rq.AnswerValue(answer)
 }
 
-// dropExpired removes tokens that expired long ago, so that they do not pile up. It runs again with
-// the next new token.
+// dropExpired removes tokens that expired long ago, so that they do not pile up. It runs whenever a token is created,
+// so a failure is only logged.
 func dropExpired(rq web.Request) {
 	err := changeAccess(rq, func(r storage.Reader, seen uint64, _ web.Identity, _ access.Set) (storage.Command, error) {
 		tokens, err := storage.ListTokens(r)
@@ -191,7 +191,8 @@ func dropExpired(rq web.Request) {
 // errNothingToDo stops a change of rights that would change nothing.
 var errNothingToDo = errors.New("nothing is to be changed")
 
-// recordsOf returns the keys of a token and of the grants that belong only to it.
+// recordsOf returns the storage keys of a token and of its grants. A login token has no grants of its own, because they
+// belong to the user.
 func recordsOf(r storage.Reader, t model.AccessToken) ([]string, error) {
 	keys := []string{storage.TokenRecord(t.ID)}
 	if t.Person != "" {

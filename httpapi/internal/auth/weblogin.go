@@ -16,10 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Users sign in to the console through a redirect to their issuer and back. The state needed to
-// finish the sign-in is in a cookie, so that any node can finish it. Their token then goes in a
-// second cookie, which scripts cannot read and which is valid only for requests from the console's
-// own pages.
+// Users sign in to the web console through a redirect to their issuer (identity provider) and back. The state needed to
+// finish the sign-in is kept in a cookie, so that any node can finish it. The user's new token then goes in a second
+// cookie, which scripts cannot read and which is valid only for requests from the console's own pages.
 
 const (
 	// attemptLifetime is how long a user has to sign in.

@@ -1,5 +1,5 @@
-// Package catalogue lists the classes and the functions of all packages. It decodes one package at a
-// time, outside the store's view, and keeps the stored form of each item.
+// Package catalogue lists the classes and the functions of all packages. It decodes one package at a time, outside the
+// store's read transaction, and copies the stored JSON of each class or function into the response.
 package catalogue
 
 import (

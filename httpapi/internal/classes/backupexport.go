@@ -19,10 +19,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file exports objects into a backup on request.
+// This file serves the route with which a user starts a backup of a deployment's objects.
 
-// BackUp makes a backup of a deployment's objects now. It uses one of the slots for exports. The response has a line of
-// progress each second, so that no proxy times out during a long backup.
+// BackUp makes a backup of a deployment's objects now. The request counts against the limit on concurrent exports. The
+// response has a line of progress each second, so that no proxy times out during a long backup.
 func (h *Handlers) BackUp(rq web.Request) error {
 	s, cluster, err := subjectOf(rq)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects

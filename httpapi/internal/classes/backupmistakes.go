@@ -9,12 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file refuses to export or restore a backup that does not hold the objects that the caller asked for. Nothing in
-// the export would show that.
+// This file refuses to export or restore a backup that does not hold the objects that the caller asked for. The caller
+// could not tell from the exported data that it is the wrong data.
 
-// refuseOutage refuses a backup that was merged with changes up to the time until, if that time falls in an outage: a
-// period in which the leader did not collect the site's changes. Nobody knows which writes of that period came before
-// until.
+// refuseOutage handles a request for the objects as of the time until, when that time falls in an outage: a period in
+// which the leader did not collect the site's changes. merged is a backup plus the changes collected up to until. It is
+// refused, because nobody knows which writes of the outage came before until.
 func (r *accessibleBackups) refuseOutage(rq web.Request, merged backup.Backup, until time.Time) error {
 	cluster, outage := merged.Cluster, merged.Outage
 	stamp := func(at time.Time) string { return at.UTC().Format(time.RFC3339) }

@@ -27,8 +27,8 @@ import (
 // choose one of them.
 type accessibleBackups struct {
 	key, cluster string
-	// all holds the backups, newest first. listErr is set if a destination could not be listed, so that all may be
-	// incomplete.
+	// all holds the backups, newest first. listErr is set if one of the places where backups are stored could not be
+	// listed; the field all may then be incomplete.
 	all     []backup.Backup
 	listErr error
 	// owner identifies the deployment's project (see backup.OwnerOf). It is empty if the deployment does not exist, or
@@ -39,13 +39,16 @@ type accessibleBackups struct {
 	// ofEarlierProject counts the chosen cluster's backups that were made by a deleted project with the same name as
 	// the deployment's project.
 	ofEarlierProject int
-	// revision is the stored revision N if the caller asked for the backup "before-N", and otherwise nil.
+	// revision is the stored revision N if the caller asked for "before-N", the backup made before revision N was
+	// rolled out. Otherwise it is nil.
 	revision *model.Revision
-	// restore is the last restore in the cluster whose latest backup the caller wants, or the zero value.
+	// restore describes the last restore of the deployment's objects in the chosen cluster, or is the zero value. Until
+	// the next backup is made, "latest" means the backup that was restored.
 	restore model.RestoreSwitch
 	// toRestore is true if the backup is being chosen for a restore, and not for an export.
 	toRestore bool
-	// allowed lists the likely mistakes that the caller has explicitly allowed for this export.
+	// allowed lists the safety checks that the caller has explicitly overridden for this export, such as the check
+	// against using another site's backup.
 	allowed model.Allowed
 }
 
@@ -61,7 +64,8 @@ func (h *Handlers) findBackups(ctx context.Context, rq web.Request, key, id stri
 	if r.cluster, err = clusterChoice(rq); err != nil {
 		return r, nil, err
 	}
-	// The project is not known yet, so the limit per project is applied to each caller instead.
+	// The deployment's project is not known yet, so the concurrency limit per project is applied to each caller
+	// instead.
 	caller, _ := web.PrincipalAndCredential(rq.Ctx)
 	if leave, err = h.backupSlots.take(caller, key+" for "+caller); err != nil {
 		rq.Node.Counters.Throttled.Inc()
@@ -169,14 +173,15 @@ func (r *accessibleBackups) readNameContext(view storage.Reader, name string) er
 	return err
 }
 
-// own returns the backups of the chosen cluster that the deployment's project has made.
+// own returns the chosen cluster's backups that belong to the deployment's current project.
 func (r *accessibleBackups) own() []backup.Backup {
 	return slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return r.owner != "" && b.Owner != r.owner })
 }
 
-// ownOrFormerProject returns own if it has a backup from until or earlier; a zero until accepts any backup. Otherwise
-// it looks for such backups from a project that the deployment belonged to before, because the objects have moved with
-// the deployment.
+// ownOrFormerProject chooses the backups to search. It returns own, the backups of the deployment's current project, if
+// one of them was made at or before until; a zero until accepts any backup. Otherwise it looks for such backups in a
+// project that the deployment belonged to earlier, because a deployment keeps its objects when it moves to another
+// project.
 func (r *accessibleBackups) ownOrFormerProject(rq web.Request, own []backup.Backup, until time.Time) []backup.Backup {
 	precedes := func(b backup.Backup) bool { return until.IsZero() || !b.CreatedAt.After(until) }
 	if r.deployment == nil || slices.ContainsFunc(own, precedes) {
@@ -191,7 +196,8 @@ func (r *accessibleBackups) ownOrFormerProject(rq web.Request, own []backup.Back
 	return slices.DeleteFunc(former, func(b backup.Backup) bool { return b.Owner != newest.Owner })
 }
 
-// isRestoredLatest reports whether the cluster has had no backup since its last restore.
+// isRestoredLatest reports whether the cluster's objects were restored, and have not been backed up since. "latest"
+// then means the backup that was restored.
 func (r *accessibleBackups) isRestoredLatest() bool {
 	for _, b := range r.own() {
 		if !b.Replaced {
@@ -295,8 +301,8 @@ func (r *accessibleBackups) choose(ctx context.Context, rq web.Request, id strin
 	return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 }
 
-// withChanges merges a backup with the changes that were collected after it, up to the time until. A zero until
-// includes all changes.
+// withChanges merges a backup with the later writes that the leader has collected from the site, up to the time until.
+// A zero until includes all collected writes.
 func (r *accessibleBackups) withChanges(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
 	merged, err := r.merge(ctx, rq, base, until)
 	if err == nil && merged.Outage != nil {
@@ -329,9 +335,9 @@ func (r *accessibleBackups) collectsChanges() bool {
 	return r.deployment != nil && r.deployment.EffectiveBackup().Collects()
 }
 
-// suggestLaterBackup is called if there is no backup "before-N" for the given revision number. The cluster may have
-// skipped that revision, and got the same content with a later one. In that case suggestLaterBackup returns an error
-// that names the backup before the later revision.
+// suggestLaterBackup is called if there is no backup "before-N" for revision N, the given number. The cluster may have
+// skipped revision N, and received the same change only with a later revision M. In that case suggestLaterBackup
+// returns an error that suggests "before-M".
 func (r *accessibleBackups) suggestLaterBackup(view storage.Reader, number uint64) error {
 	later := slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return b.Before <= number || !b.IsBeforeRevision(r.deployment, b.Before) })
 	if len(later) == 0 {
@@ -357,8 +363,8 @@ func (r *accessibleBackups) suggestLaterBackup(view storage.Reader, number uint6
 	return err
 }
 
-// refuseNewMember returns an error if the deployment joined its group with the given revision or later, and so has no
-// backup from before that revision.
+// refuseNewMember returns an error if the deployment joined its rollout group (deployments that share revision numbers)
+// with the given revision or later. Such a deployment has no backup from before that revision.
 func refuseNewMember(view storage.Reader, d *model.Deployment, number uint64) error {
 	if d.Group() == "" {
 		return nil
@@ -402,8 +408,9 @@ func (r *accessibleBackups) latest(rq web.Request, own []backup.Backup) (backup.
 	return latest, err
 }
 
-// refuseEmptied refuses to restore "latest" if the latest backup was made after the site's volume lost its files.
-// Comparing the numbers of objects would not detect this, because publications may bring all ids back.
+// refuseEmptied refuses to restore "latest" if the site's volume lost its files, and the latest backup was made after
+// that. Comparing the numbers of objects in the backups would not detect this, because publications (sets of objects
+// that the leader delivers to the sites) may have recreated all ids.
 func (r *accessibleBackups) refuseEmptied(view storage.Reader, own []backup.Backup) error {
 	refuse := func(id, other string) error {
 		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id%s",
@@ -460,7 +467,7 @@ func (h *Handlers) ExportBackup(rq web.Request, key string) error {
 	return err
 }
 
-// guardedWriter writes as long as allowed returns nil.
+// guardedWriter calls allowed before each write, and fails the write if allowed returns an error.
 type guardedWriter struct {
 	io.Writer
 	allowed func() error

@@ -213,7 +213,8 @@ func relayResponse(rq web.Request, response *http.Response, silence *idleTimer) 
 		}
 	}
 	if web.AuthMode(rq) != config.AuthOff {
-		// The gateway gets no credentials, and must not make a browser ask for a Basic password.
+		// With authentication on, the Authorization header is never forwarded to the gateway. So the gateway must not
+		// make a browser ask for a Basic password.
 		out.Del(fasthttp.HeaderWWWAuthenticate)
 	}
 	// The response comes from our origin, so a browser that displays it must not give it our

@@ -23,8 +23,8 @@ type gridLimits struct {
 }
 
 // Each kind of request has its own slots, so that exports do not delay method calls, and imports do not delay listings.
-// A read can hold 13 MiB and an export 30 MiB, so all requests together fit into half of the 2 GiB that the Helm chart
-// gives a node.
+// A read can use 13 MiB of memory and an export 30 MiB, so at these limits all requests together fit into half of the 2
+// GiB that the Helm chart gives a node.
 var (
 	callLimits = gridLimits{8, 64, 128, "calls", "try again, or send them to the platform's gateway"}
 	readLimits = gridLimits{8, 16, 32, "listings and reads of objects", "try again"}
@@ -80,9 +80,10 @@ func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 	}, nil
 }
 
-// findGrid finds the data grid of the deployment in the request path, if the caller is a developer in its project.
-// cluster may be "" if the deployment runs in only one cluster. If findGrid succeeds, leave must be called to release
-// the request's slot. Before a collection is used, plans.CheckCollections must accept it.
+// findGrid finds the data grid of the deployment in the request path, if the caller has the developer role in the
+// deployment's project. cluster may be "" if the deployment runs in only one cluster. If findGrid succeeds, leave must
+// be called to release the request's slot. Before using a collection of the data grid, check access to it with
+// plans.CheckCollections.
 func (h *Handlers) findGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
 	var units []model.UnitStatus
 	if g.Deployment, units, err = rq.AuthorizedDeploymentInCluster(cluster); err != nil {
@@ -95,8 +96,8 @@ func (h *Handlers) findGrid(ctx context.Context, rq web.Request, cluster string)
 		return g, nil, err
 	}
 	if !grids.HasRun(g.Unit) {
-		// The unit has never run, so the dispatcher may replace its data grid without asking, and everything written to
-		// it would be lost.
+		// The unit has never run, so the leader's dispatcher may replace its data grid without a user's confirmation,
+		// and everything written to the data grid would be lost.
 		return g, nil, g.ExplainNotReady(model.GridNotReady("the deployment does not run in cluster %s yet", g.Unit.Cluster))
 	}
 	if leave, err = h.callSlots.take(cmp.Or(g.Deployment.Project, model.DefaultProject), slotOf(&g.Deployment, cluster)); err != nil {
@@ -135,8 +136,8 @@ func noPartition(collection string, partitions, asked uint32) error {
 	return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", asked, collection, model.Counted(int(partitions), "partition"))
 }
 
-// findGrids finds the data grids of the deployment in the request path, if the caller is a developer in its project.
-// Before a collection is used, plans.CheckCollections must accept it.
+// findGrids finds the data grids of the deployment in the request path, if the caller has the developer role in the
+// deployment's project. Before using a collection of these data grids, check access to it with plans.CheckCollections.
 func (h *Handlers) findGrids(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
 	d, units, err := rq.AuthorizedDeployment()
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects

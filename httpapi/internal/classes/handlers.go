@@ -1,5 +1,6 @@
 // Package classes serves the routes that reach a running class or its code: method calls, objects and their backups,
-// publications, modules, scripts, and the proxy to the platform's gateway.
+// publications (sets of objects that are delivered to sites), WebAssembly modules, scripts, and the proxy to the
+// platform's gateway.
 package classes
 
 import (

@@ -117,8 +117,8 @@ func validateCall(rq web.Request, g *grids.Grid, c model.GridCollection, call *m
 	return checkPartition(g, c, call.Partition)
 }
 
-// methodsOf returns the names of a data grid's methods. It leaves out the route that the CRM adds for
-// each function, if the class has bindings.
+// methodsOf returns the names of a data grid's methods. The CRM adds a stateless route for each function, which the
+// data grid also lists as a method. These routes are left out if the class declares its methods with function bindings.
 func methodsOf(rq web.Request, g *grids.Grid, c model.GridCollection) []string {
 	var revision model.Revision
 	// The error can be ignored: without the revision, the CRM's extra routes just stay in the list.

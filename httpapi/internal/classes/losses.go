@@ -12,9 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// planRecovery returns the record of a new recovery, which imports the objects that a site has lost. The record lists
-// the site's open losses, which are backups with objects that the site lacks. If there is nothing to recover, the
-// record is already marked as done. planRecovery does not contact the cluster.
+// planRecovery returns the record of a new recovery, which imports the objects that a site lost when its volume was
+// emptied or replaced. The record lists the site's open losses: the backups that hold objects which the site still
+// lacks. If there is nothing to recover, the record is already marked as done. planRecovery does not contact the
+// cluster.
 func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
 	r, leave, err := h.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
 	if err != nil {
@@ -52,8 +53,8 @@ func (r *accessibleBackups) openLosses(cluster string) []backup.Backup {
 	return slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return !b.IsOpenLoss() || b.Cluster != cluster })
 }
 
-// DismissLoss records that the user does not want the lost objects in a backup back. The backup then no longer counts
-// as an open loss of its site.
+// DismissLoss handles a backup that holds objects which a site has lost. It records that the user does not want those
+// objects back, so the backup no longer counts as an open loss of the site.
 func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// AnswerMethods responds with the methods of a deployment's class. While the rollout of a change is paused before any
-// cluster has it, the list also has the old methods that still run, and marks the new methods that do not run yet.
+// AnswerMethods responds with the methods of a deployment's class. If a rollout is paused before any cluster was
+// updated, the clusters still run the old class. The list then also has the old methods, and marks the new methods that
+// do not run yet.
 func (h *Handlers) AnswerMethods(rq web.Request, key string) error {
 	var d model.Deployment
 	var p model.Package

@@ -23,8 +23,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// An export's handler writes to the connection itself, and returns when the export has ended. So the
-// audit log, the metrics and the trace get its real outcome, although the client got 200 long before.
+// The handler of an export writes directly to the connection, and returns only when the export has ended. So the audit
+// log, the metrics and the trace record the export's real outcome, such as one of these errors, although the client got
+// status 200 long before.
 
 var (
 	errExportUnread   = model.Errorf(web.CodeRequestTimeout, "the client has stopped reading the export")

@@ -77,7 +77,8 @@ func (h *Handlers) ImportObjects(rq web.Request) error {
 	return rq.AnswerValue(result)
 }
 
-// writeAndRedeliver runs write. If the write may overwrite published values, it also makes the leader deliver the
+// writeAndRedeliver runs write. An import that overwrites objects may replace values from publications, the sets of
+// objects that the leader delivers to the sites. In that case writeAndRedeliver also makes the leader deliver the
 // publications to the affected sites again.
 func writeAndRedeliver(ctx context.Context, rq web.Request, m *grids.Map, overwrite bool, write func(context.Context) error) error {
 	if !overwrite || m.Deployment.VolumeClaim == "" {
@@ -192,8 +193,8 @@ func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*s
 	return checkGridsRemain(rq, m)
 }
 
-// checkGridsRemain reads the deployment again, and refuses an import if the dispatcher may remove one of its data grids
-// without asking. The imported objects would be lost silently.
+// checkGridsRemain reads the deployment again, and refuses an import if the leader's dispatcher may remove one of the
+// target data grids without a user's confirmation. The imported objects would be lost silently.
 func checkGridsRemain(rq web.Request, m *grids.Map) error {
 	subject, err := web.Query(rq, func(r storage.Reader) (plans.Subject, error) { return plans.ReadSubject(r, m.Deployment.Key) })
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
@@ -219,9 +220,9 @@ func checkGridsRemain(rq web.Request, m *grids.Map) error {
 	return nil
 }
 
-// endingUnits returns the units that the plan removes without waiting for permission, except those whose volume a new
-// unit takes over. The status of the rollout is not enough to find them: a paused or failed rollout continues later,
-// and a drain creates no new revision.
+// endingUnits returns the units that the deployment's current plan removes without waiting for a user's permission. It
+// leaves out a unit whose volume is taken over by a new unit. The rollout's status is not enough to find these units: a
+// paused or failed rollout continues later, and draining a cluster removes units without a new revision.
 func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
 	if node.PlanInput == nil {
 		return nil

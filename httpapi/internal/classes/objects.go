@@ -25,8 +25,8 @@ import (
 // defaultObjectPage is the size of a page if the request names none.
 const defaultObjectPage = 100
 
-// headerCluster names the cluster that an object was read from. A client needs it to call the object,
-// because a call goes only to a cluster that holds the partition.
+// headerCluster is the response header that names the cluster from which an object was read. A client needs it to call
+// the object's methods, because a call must go to a cluster that holds the object's partition.
 const headerCluster = "X-Oprc-Cluster"
 
 // objectsDeadline returns a context with the timeout for listing one page, reading one object or importing one batch.
@@ -95,8 +95,8 @@ func (h *Handlers) ListObjects(rq web.Request) error {
 	}
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()
-	// An import first lists with limit 0 to learn the collections. Such a request must therefore reach the data grids
-	// that a write would reach.
+	// A client that imports objects first sends a listing with limit 0, to learn the collections. Such a listing must
+	// therefore reach the same data grids as a write.
 	m, err := h.findGrids(ctx, rq, &h.readSlots, q.Cluster, q.Limit == 0)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
 	return ref, asText, rq.CheckSpelling()
 }
 
-// GetObject returns one object, as a line of an export.
+// GetObject returns one object, as a line of JSON in the format that exports use.
 func (h *Handlers) GetObject(rq web.Request) error {
 	ref, asText, err := objectRef(rq)
 	if err != nil {

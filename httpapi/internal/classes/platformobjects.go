@@ -14,10 +14,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The platform's object browser page does not match its own gateway: it names a class without its
-// package, it calls an object's functions at the wrong path, and it expects object ids under a
-// different name. With Config.Legacy, its requests and their responses are corrected in transit.
-// Other clients send what the gateway expects, and their requests pass unchanged.
+// The requests of the platform's object browser, a web page, do not match the API of the platform's gateway. The page
+// names a class without its package, calls an object's functions at the wrong path, and expects object ids in a
+// different JSON field. With Config.Legacy, this node corrects the page's requests and their responses while it proxies
+// them. Other clients send what the gateway expects, and their requests pass unchanged.
 
 // platformObjectPath translates a path that the platform's object browser requests into the path that the gateway
 // expects.

@@ -16,13 +16,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file stores, lists, undoes and removes publications. No route returns the content of a published file.
+// This file stores, lists, undoes and removes publications. A publication is a named, versioned file of objects that
+// the leader delivers to a deployment's sites. No route returns the content of a published file.
 
 // publishedFilesTimeout limits the check that the published files still exist, so that a backup destination that does
 // not answer cannot delay the list of publications.
 const publishedFilesTimeout = 2 * time.Second
 
-// ListPublications lists the publications of a deployment, with the sites that lack them.
+// ListPublications lists the publications of a deployment, and for each one the sites that have not received it yet.
 func ListPublications(rq web.Request, key string) error {
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		_, err := web.ExistingDeployment(r, key)
@@ -172,7 +173,7 @@ func publicationRequest(rq web.Request, name string) (*publications.Request, err
 }
 
 // changePublications reads a deployment's publications, and calls change with them. This node runs one such change at a
-// time, which limits the memory used and spares callers write conflicts.
+// time, which limits the memory used and avoids write conflicts between callers.
 func (h *Handlers) changePublications(rq web.Request, key string, change func(context.Context, *publications.State) error) error {
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()

@@ -110,8 +110,8 @@ func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (bac
 	return b, err
 }
 
-// planRestore asks the cluster for its claims, and returns the record of a new restore. The parameter there lists the
-// deployment's units in that cluster.
+// planRestore returns the record of a new restore of backup b. It asks the cluster about the PersistentVolumeClaims
+// that the restore would use. The parameter named there lists the deployment's units in that cluster.
 func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, b backup.Backup) (record storage.ObjectRestore, _ error) {
 	unit, err := records.UnitToRestore(there)
 	if err != nil {

@@ -28,7 +28,8 @@ func (h *Handlers) DeployScript(rq web.Request) error {
 	}
 	answer := scriptAnswer{Success: true, ArtifactID: id, ArtifactURL: urlOf(rq.Node, id), Message: "Script deployed successfully"}
 	c, err := storeScripted(rq, in, answer.ArtifactURL)
-	// The dispatcher writes the deployment too, so its version may change between read and write.
+	// The leader's dispatcher also writes to the deployment, so the deployment's version may change between our read
+	// and our write. Try again in that case.
 	for attempt := 1; model.CodeOf(err) == model.CodeFailedPrecondition && attempt < web.MaxUpdateAttempts; attempt++ {
 		c, err = storeScripted(rq, in, answer.ArtifactURL)
 	}
@@ -146,7 +147,8 @@ func (in scriptRequest) intoDeployment(d *model.Deployment, p *model.Package, f 
 	if len(in.TargetEnvs) > 0 {
 		d.TargetEnvs = in.TargetEnvs
 	}
-	// A deployment that lists its functions does not take them from the package.
+	// A deployment that lists its own functions does not take them from the package, so set the new module in that list
+	// too.
 	if len(d.Functions) > 0 {
 		own := element(&d.Functions, func(own model.FunctionDeploymentSpec) bool { return own.FunctionKey == f.Key })
 		if own.FunctionKey == "" {

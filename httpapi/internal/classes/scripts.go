@@ -20,13 +20,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Script responses have the JSON fields that the platform's web pages read, even if the source has errors. In that case
-// the status is 400, but the body is not in our error format.
+// The responses of the script routes always have the JSON fields that the platform's web pages read. If a script's
+// source code has errors, the status is 400, but the body still has those fields, and is not in this API's usual error
+// format.
 
-// maxSource limits the size of a source, because every node holds it in memory.
+// maxSource limits the size of a script's source code in bytes, because every node holds the source in memory.
 const maxSource = 1 << 20
 
-// scripting is what a node needs for scripts.
+// scripting holds the client of the service that compiles scripts.
 type scripting struct{ compiler *scripts.Compiler }
 
 // newScripting returns nil if no compiler is configured.
@@ -142,8 +143,8 @@ func build(rq web.Request, s *scripting, in scriptRequest) (module []byte, done 
 	return nil, true, answerScript(rq, answer)
 }
 
-// answerScript responds with 200, with 202 if a stored change waits, or with 400 if the source has
-// errors.
+// answerScript responds with 200 on success, with 202 if the script is stored but its rollout waits for a user, or with
+// 400 if the script could not be compiled.
 func answerScript(rq web.Request, answer scriptAnswer) error {
 	body, err := json.Marshal(answer)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Every set of documents goes through these steps, whether it is the text of a manifest or a batch from the command
-// line or GitOps. First, readApplyRequest decodes the set, and checks the caller's roles. Then predict compares the set
-// with the stored state, and tries its commands on an overlay of that state. Next, checkMistakes refuses the likely
-// mistakes that the set adds, and store commits the commands that change something. Finally, buildApplyAnswer plans the
-// deployments, and builds the response.
+// Every set of documents goes through these steps, whether it arrives as the text of a manifest or as a batch (already
+// parsed documents, sent by the command line or GitOps). First, readApplyRequest decodes the set, and checks the
+// caller's roles. Then predict compares the set with the stored state, and tries the set's commands on an in-memory
+// overlay of that state. Next, checkMistakes refuses the set if it introduces a likely mistake, and store commits the
+// commands that change something. Finally, buildApplyAnswer plans the deployments, and builds the response.
 
 // Apply stores every object in a manifest, or with ?dry_run=true reports what that would do.
 // If If-Match carries the ETag of a dry run, the request is refused when the dry run's result has
@@ -103,8 +103,9 @@ func (w *setWrite) run() (first *prediction, _ error) {
 		if w.dryRun || err != nil {
 			return first, err
 		}
-		// Release the decoding slot, so that other requests need not wait for these writes. A huge body keeps its slot,
-		// because it holds much memory during the writes.
+		// Release this request's slot in the semaphore that limits concurrent decoding, so that other requests need not
+		// wait for the writes below. A request with a huge body keeps its slot, because it holds much memory during the
+		// writes.
 		if !w.slot.IsHugeBody() {
 			w.slot.Release()
 		}
@@ -127,14 +128,16 @@ func (w *setWrite) run() (first *prediction, _ error) {
 	}
 }
 
-// prepare predicts the write. It refuses the write if If-Match no longer matches, or if the set adds a likely mistake.
+// prepare predicts the result of the write. It refuses the write if If-Match no longer matches, or if the set of
+// documents introduces a likely mistake.
 func (w *setWrite) prepare() (*prediction, error) {
 	found, err := predict(w.rq, w.a)
 	if err != nil {
 		return nil, err
 	}
 	moved := w.pre.Version != 0 && w.pre.Version != found.version && !slices.Contains(w.pre.OtherVersions, found.version)
-	// A retried request finds its own changes already stored, and has nothing left to do.
+	// A version mismatch is tolerated for a retried request: it has an idempotency key, finds its own changes already
+	// stored, and has nothing left to do.
 	if moved && (w.dryRun || w.key == "" || len(found.changes(checkAllVersions)) > 0) {
 		return nil, model.Errorf(model.CodeFailedPrecondition, "something changed since the preview, so nothing was stored; review the changes again")
 	}

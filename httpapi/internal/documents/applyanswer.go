@@ -11,7 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// applyAnswer reports the outcome for every object in a manifest.
+// applyAnswer reports the outcome for every object in an apply request. The request is either the text of a manifest,
+// or a batch of parsed documents from the command line or GitOps.
 type applyAnswer struct {
 	// Stored is true if the changes were made, and false for a dry run.
 	Stored  bool            `json:"stored"`
@@ -20,7 +21,7 @@ type applyAnswer struct {
 	// write keeps.
 	Problems []model.Problem `json:"problems"`
 	// Kept and Usage are set only for a batch. Kept has a sentence for each stored pause, cordon or drain that the
-	// write keeps. Usage is each project's usage after the write.
+	// write leaves in place. Usage is how much of its limits each project uses after the write.
 	Kept  []string                      `json:"kept,omitempty"`
 	Usage map[string]model.ProjectUsage `json:"usage,omitempty"`
 }
@@ -29,13 +30,14 @@ type applyAnswer struct {
 type appliedObject struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Outcome is "created", "updated" or "unchanged". For a deletion it is "deleted", "absent" or "foreign".
+	// Outcome is "created", "updated" or "unchanged". For a deletion it is "deleted", "absent" if the object did not
+	// exist, or "foreign" if it was kept because it belongs to another package.
 	Outcome string `json:"outcome"`
 	// Line is the object's line in the manifest.
 	Line int `json:"line,omitzero"`
 	// Diff compares the stored object with the manifest. It is empty if they are equal.
 	Diff string `json:"diff"`
-	// Effects is what the write to a cluster causes. Each cluster has it.
+	// Effects describes the consequences of storing a cluster. It is set for every object of kind cluster.
 	Effects *model.ClusterEffects `json:"effects,omitzero"`
 	// Plan describes what happens to the units of a deployment. Its type depends on the request; see applyRequest.show.
 	Plan any `json:"plan,omitzero"`
@@ -69,8 +71,8 @@ type appliedPlan struct {
 	HeldClusters []string           `json:"held,omitzero"`
 }
 
-// dependentPlan is the plan of a deployment that is not in a batch, but whose package is. Would is empty if the
-// deployment was not planned.
+// dependentPlan is the plan of a deployment whose package is in the batch, although the deployment itself is not. The
+// field Would is empty if the deployment was not planned.
 type dependentPlan struct {
 	plans.DeploymentPlan
 	Generation uint64 `json:"generation"`
@@ -198,8 +200,9 @@ func (o *applyAnswerBuilder) plan(key string, explain bool) (_ plans.Answer, isP
 	return planned, true, err
 }
 
-// show returns the form of a plan that the client asked for. If the plan lacks only clusters that the same manifest
-// adds, the response to a manifest's text leaves out that complaint, because the planner could not know them.
+// show returns the form of a plan that the client asked for. The planner does not know the clusters that this request
+// adds, so it may report that too few clusters exist. If the added clusters may fill that gap, the response to a
+// manifest's text leaves the report out.
 func (a *applyRequest) show(p plans.Answer) any {
 	if a.Detail == manifest.DetailPlans {
 		return p
@@ -247,8 +250,8 @@ func (o *applyAnswerBuilder) warnOfDeployments() {
 	}
 }
 
-// unknownTargets reports targets and other names that match no cluster, either stored or in the
-// manifest.
+// unknownTargets warns about each target environment or cluster name in a deployment that matches neither a stored
+// cluster nor one in the manifest.
 func (a *applyRequest) unknownTargets(node *web.Node) []model.Problem {
 	if len(a.Deployments) == 0 {
 		return nil

@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// readBatch reads a manifest.Batch.
+// readBatch reads a manifest.Batch: parsed documents and deletions, sent by the command line or GitOps. A client splits
+// a large set of documents into several batches.
 func (a *applyRequest) readBatch(body []byte) error {
 	if err := json.Unmarshal(body, &a.Batch, json.RejectUnknownMembers(true)); err != nil {
 		return web.InvalidField("body", "is no batch of this release: %v", err)
@@ -142,8 +143,9 @@ func stampOf(r storage.Reader, key string) (_ storage.Stamp, isDeleting bool, _ 
 	return stamp, bytes.Contains(system, deletionMark), err
 }
 
-// afterEarlier returns an overlay of r in which the packages of earlier batches exist, with their new dependencies.
-// Those batches have already been checked, so a rejection here is ignored.
+// afterEarlier is for the dry run of a set that is split into several batches, where the earlier batches are not stored
+// yet. It returns an overlay of r in which their packages exist, with their new dependencies. Those batches have
+// already been checked, so a rejection here is ignored.
 func (a *applyRequest) afterEarlier(rq web.Request, r storage.Reader) storage.Reader {
 	if len(a.Prior.Packages) == 0 {
 		return r
@@ -164,9 +166,10 @@ func (a *applyRequest) afterEarlier(rq web.Request, r storage.Reader) storage.Re
 	return after
 }
 
-// tryInProjects is the last check of a set before any of it is stored. It tries the changes on the state of all
-// projects, including what the caller may not see and what earlier batches change. That finds names that other projects
-// have taken, and usage beyond a project's limits. It reveals nothing that the write itself would not.
+// tryInProjects is the last check of a set of documents before any of them is stored. It tries the changes on the state
+// of all projects, including the projects that the caller may not see and the changes of earlier batches. That finds
+// names that other projects have taken, and usage beyond a project's limits. Its errors reveal nothing that the real
+// write would not reveal.
 func (f *prediction) tryInProjects(rq web.Request, a *applyRequest) error {
 	if len(f.changes(checkNoVersions)) == 0 {
 		return nil
@@ -192,7 +195,8 @@ func (f *prediction) tryInProjects(rq web.Request, a *applyRequest) error {
 	return f.explainProject(rq, err)
 }
 
-// readUsage reads the usage of the projects that the batch writes to.
+// readUsage reads, for each project that the batch writes to, how much of its limits the project uses in the state
+// after the write.
 func (f *prediction) readUsage(after storage.Reader) error {
 	f.usage = map[string]model.ProjectUsage{}
 	for i := range f.objects {

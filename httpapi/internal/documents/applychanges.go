@@ -22,8 +22,8 @@ type change struct {
 type versionCheck int
 
 const (
-	// trialRun checks no versions, and includes the unchanged objects, because the state machine checks the caller's
-	// right to their projects.
+	// trialRun is for trying the commands without committing them. It checks no versions. It includes the unchanged
+	// objects, so that the state machine also checks that the caller may write to their projects.
 	trialRun versionCheck = iota
 	// checkNoVersions writes unconditionally. It is the last resort if status updates keep changing the versions.
 	checkNoVersions
@@ -146,8 +146,8 @@ func (f *predictedObject) withPrecondition(g versionCheck) storage.Command {
 	return f.command
 }
 
-// refused prefixes the message of a rejection with the object's kind and name, as the rejection of a storage.Together
-// command has them.
+// refused prefixes the message of a rejection with the object's kind and name. The rejection of a storage.Together
+// command already has that prefix, so all rejections then look alike.
 func (c change) refused(err error) error {
 	var kind string
 	switch c.command.(type) {

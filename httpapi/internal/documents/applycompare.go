@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// comparison builds the command for each object of a set, and compares it with the stored object. It decodes only the
-// stored objects that differ.
+// comparison builds the store command for each object in an apply request, and compares the object with its stored
+// version. To save time, it decodes a stored object only if the two differ.
 type comparison struct {
 	*prediction
 	a      *applyRequest
@@ -40,13 +40,13 @@ func (f *prediction) compare(a *applyRequest, set *manifest.Set, r storage.Reade
 	for i := 0; i < len(set.RuntimeStates) && err == nil; i++ {
 		err = c.state(set.RuntimeStates[i])
 	}
-	// Keep the version to about 18 digits, which every ETag parser accepts.
+	// The version is sent as an ETag. Keep it to about 18 digits, which every ETag parser accepts.
 	f.version = 1 + binary.BigEndian.Uint64(c.digest.Sum(nil))%1e18
 	return err
 }
 
 // storedObject is the stored version of an object: its whole document, and the part that the user wrote. The slices are
-// valid only during the view, and are nil if the object is not stored.
+// valid only during the store's read transaction, and are nil if the object is not stored.
 type storedObject struct {
 	document, user []byte
 	isDeleting     bool
@@ -55,7 +55,8 @@ type storedObject struct {
 // has reports whether storing these user-written fields would change nothing.
 func (s storedObject) has(user []byte) bool { return bytes.Equal(s.user, user) && !s.isDeleting }
 
-// read reads the stored version of an object, adds it to the digest, and returns the start of the object's prediction.
+// read reads the stored version of an object, and adds it to c.digest. It also returns a predictedObject with the
+// object's kind, name and stored resource version, for the caller to complete.
 func (c comparison) read(kind, name string) (one predictedObject, stored storedObject, err error) {
 	one = predictedObject{kind: kind, name: name}
 	if stored.document, err = c.r.Get(one.key()); err != nil || stored.document == nil {
@@ -188,9 +189,10 @@ func (c comparison) deployment(alone []model.Deployment) error {
 	return finish(c, one, stored, command.Document, *wanted, model.ParseDeployment, model.EncodeDeployment)
 }
 
-// inheritFromDeployment copies into a deployment the fields that it inherits from its stored version. It also notes if
-// the write ends a rollback or the collection of changes. It reports whether the deployment may move to another
-// package; that is restricted so that two teams that use the same key do not overwrite each other.
+// inheritFromDeployment copies into the deployment in alone the fields that it inherits from its stored version. It
+// also notes if the write removes the pin of a rollback, or stops the collection of object changes for backups. It
+// reports whether the deployment may move to another package. Such moves are restricted, so that two teams that use the
+// same deployment key do not overwrite each other's deployment.
 func (c comparison) inheritFromDeployment(one *predictedObject, stored storedObject, alone []model.Deployment) (mayMove bool, _ error) {
 	wanted := &alone[0]
 	present, err := model.ParseDeployment(bytes.Clone(stored.document))
@@ -213,7 +215,8 @@ func (c comparison) inheritFromDeployment(one *predictedObject, stored storedObj
 	if mayMove || !c.a.isBatch || present.PackageName == wanted.PackageName || stored.isDeleting {
 		return mayMove, nil
 	}
-	// The store would refuse this too, but its message can't name the command line's flag for taking a deployment over.
+	// The write would move the deployment to another package without permission. The store would refuse that too, but
+	// its message can't name the command-line flag that permits the move.
 	owner, err := c.r.Get(storage.PackageKey(present.PackageName))
 	if owner != nil {
 		err = manifest.OwnedByOtherPackageError(&present, wanted)
@@ -247,8 +250,8 @@ func AddressChangeWarning(r storage.Reader, present, wanted model.Cluster) (stri
 		units, present.BaseURL), nil
 }
 
-// CheckConfiguredClusterChange refuses any change to a cluster that comes from the nodes' configuration, except a
-// change of its cordon, its drain or its window.
+// CheckConfiguredClusterChange checks a change to a cluster that is defined in the nodes' configuration. Only the
+// cluster's cordon, drain and maintenance window may be changed; it refuses anything else.
 func CheckConfiguredClusterChange(present model.Cluster, c *model.Cluster) error {
 	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected

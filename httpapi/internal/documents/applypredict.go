@@ -18,12 +18,12 @@ type prediction struct {
 	version uint64
 	objects []predictedObject
 	// unchanged holds the KIND/NAME of each object that the write does not change. leaving holds the keys of the
-	// deployments that are deleted with the write, or soon after it.
+	// deployments that this request deletes, or that the client has announced it will delete afterwards.
 	unchanged, leaving map[string]bool
 	kept               []manifest.KeptState
 	// None of these problems prevents the write. warnings are general ones, such as values that no cluster can run.
-	// groupWarnings are about groups whose rollouts would be blocked. mistakes are the likely mistakes that
-	// checkMistakes has not refused.
+	// groupWarnings are about groups of deployments that roll out together, and whose rollout would be blocked.
+	// mistakes are the likely mistakes that checkMistakes has not refused.
 	warnings, groupWarnings, mistakes []model.Problem
 	review                            *plans.Review
 	// subjects are the deployments to plan, by key. dependents lists, for each package, its deployments that are not in
@@ -33,7 +33,8 @@ type prediction struct {
 	omitted    map[string]int
 	// effects holds the consequences of the write to each cluster, by the cluster's name.
 	effects map[string]model.ClusterEffects
-	// usage holds each project's usage after the write. The client sends it back with the next batch.
+	// usage holds how much of its limits each project uses after the write. A client that splits a large manifest into
+	// several requests (batches) sends it back with the next one.
 	usage map[string]model.ProjectUsage
 	// rejected is the command that the store would reject.
 	rejected storage.Command
@@ -111,8 +112,8 @@ func (f *prediction) explainProject(rq web.Request, err error) error {
 
 func (f *prediction) compute(rq web.Request, a *applyRequest, r storage.Reader) error {
 	set, stored := a.Set, web.StoredDocuments{Reader: r}
-	// Work on copies: the values that are kept depend on the stored state, which may differ on the
-	// next call.
+	// Work on copies, because compare fills in values from the stored state, and that state may differ when the write
+	// is retried.
 	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
 	added, err := set.Unrunnable(context.Background(), stored)
 	if err != nil {
@@ -202,8 +203,8 @@ func (f *predictedObject) readOutcome(after storage.Reader) error {
 	return err
 }
 
-// collect reads the deployments to plan. These are all deployments that change, which checkMistakes may need, and as
-// many of the others as the response should show.
+// collect reads the deployments to plan into f.subjects. It reads every deployment in the manifest that changes,
+// because checkMistakes may need it. Of the other deployments, it reads only as many as the response should show.
 func (f *prediction) collect(a *applyRequest, after storage.Reader) error {
 	subjects, spare := plans.NewSubjectReader(after), plans.MaxPackagePlans
 	read := func(key, would, lose string) error {
@@ -261,8 +262,8 @@ func (f *prediction) collectDependents(a *applyRequest, after storage.Reader, pk
 	})
 }
 
-// checkMistakes refuses the likely mistakes that the request adds to the stored state, and keeps warnings about the
-// mistakes that it does not refuse.
+// checkMistakes refuses the request if it introduces a likely mistake, such as a misspelled field. Mistakes that are
+// tolerated are saved in f.mistakes as warnings.
 func (f *prediction) checkMistakes(rq web.Request, a *applyRequest) error {
 	found, err := f.review.Finish(rq, f.index, func(key string) (plans.Subject, error) { return f.subjects[key], nil })
 	if err != nil {

@@ -23,17 +23,18 @@ type applyRequest struct {
 	unknown  []manifest.UnknownField
 	// functions finds mistakes in the use of functions.
 	functions manifest.FunctionChecker
-	// targets holds the names and the environments of the clusters in this set, and in earlier batches of the same set.
+	// targets holds the names and the environments of the clusters in this request. If the client has split its
+	// documents into several batches, it also holds those from the earlier batches.
 	targets manifest.Targets
 	// Batch holds the options of a batch; its documents have been moved to Set. It is the zero value if the request is
 	// the text of a manifest.
 	manifest.Batch
 	isBatch bool
-	// onlyValidates is true for the dry run of a batch that asks for no plans or diffs. A client sends such dry runs
-	// before the first write of a large set.
+	// onlyValidates is true for the dry run of a batch that asks for no plans or diffs. A client that needs several
+	// batches validates them in this way before it stores the first one.
 	onlyValidates bool
-	// force and takeOver are the query parameters force and take_over, which mean the same as in the write of a single
-	// document.
+	// force and takeOver are the query parameters force and take_over. force stores documents that some checks would
+	// refuse. takeOver lets a deployment replace a stored one with the same key in another package.
 	force, takeOver bool
 }
 
@@ -53,8 +54,9 @@ func (a *applyRequest) describes(kind, name string) bool {
 }
 
 // readApplyRequest reads the request body, and refuses kinds of objects that the caller may not change. It acquires a
-// slot for decoding and stores it in turn, which the caller must release. Only the slot of a small body is released
-// here, because predicting the write takes as much memory as decoding.
+// slot of the semaphore that limits the memory used for decoding, and stores it in turn, which the caller must release.
+// For a small body, the slot is already released on return. A larger body keeps it, because predicting the write takes
+// as much memory as decoding.
 func readApplyRequest(rq web.Request, turn *web.DecodeSlot) (*applyRequest, error) {
 	a := &applyRequest{at: map[string]objectSource{}, problems: []model.Problem{}}
 	strict, _, err := rq.QueryBool("strict")

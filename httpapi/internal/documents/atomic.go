@@ -12,11 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// inParts divides the writes of a package and its deployments into parts that are each stored at once.
-// There is one part if they fit, so that the leader never plans with a new image and an old rollout
-// policy. Otherwise the package goes with the deployments that it updates. If even those are
-// too many, they go first, because they have the policy. The members of groups that change always
-// stay with each other, and with a package that changes.
+// inParts divides the writes of a package and its deployments into parts, each of which is stored atomically. If
+// everything fits in one log entry, there is one part, so that the leader never plans with the package's new image and
+// a deployment's old rollout policy. Otherwise the package shares a part with the updated deployments. If that is still
+// too large, the updated deployments are stored one by one before the package, because they hold the rollout policy.
+// Changed members of rollout groups (deployments that roll out together) always share one part, which also has the
+// package if it changes.
 func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]storage.Command {
 	if sizeOf(all...) <= plans.MaxAtomicWriteBytes {
 		return [][]storage.Command{all}
@@ -51,8 +52,8 @@ func isMember(command storage.Command) bool {
 	return is && bytes.Contains(d.Document, storage.GroupMark)
 }
 
-// refuseLarge refuses a part that is too large for one log entry. inParts leaves such a part whole if dividing it would
-// split the release of a group.
+// refuseLarge refuses a part that is too large for one log entry. inParts returns such a part if the changed members of
+// rollout groups and their package do not fit, because they must be stored together.
 func refuseLarge(command storage.Command) error {
 	part, is := command.(storage.Together)
 	if size := sizeOf(part.Commands...); is && size > plans.MaxAtomicWriteBytes {
@@ -140,8 +141,8 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	return rq.AnswerJSON(web.CreatedOr200(outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), cmd.Name, web.OutcomeText(outcome), stored)))
 }
 
-// deletionMark is the text to search for in the first line of a stored deployment, which has the fields that the system
-// writes. It is there while the deployment is being deleted.
+// deletionMark appears in the first line of a stored deployment while the deployment is being deleted. That line holds
+// the fields that the system writes.
 var deletionMark = []byte(`"deletion_requested_at":"`)
 
 // expectation is the predicted outcome of writing a document. The generation in stamp is the generation after the
@@ -182,8 +183,8 @@ func expect(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDepl
 	return expected, nil
 }
 
-// markWritten corrects the outcomes of a repeated request, which finds its documents stored: the first
-// attempt wrote them at index.
+// markWritten corrects the outcomes for a retried request. The first attempt stored the documents at the given log
+// index, so the retry finds them unchanged, but should report them as created or updated.
 func markWritten(expected []expectation, index uint64) {
 	for i := range expected {
 		switch e := &expected[i]; {

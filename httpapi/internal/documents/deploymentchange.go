@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Members are the stored deployments that a request changes: one deployment, or all members of its group. The
-// deployment in the request path comes first, and the others are sorted by key.
+// Members are the stored deployments that a request changes: one deployment, or all members of its group (deployments
+// that roll out together). The deployment in the request path comes first, and the others are sorted by key.
 type Members []*model.Deployment
 
 // Keys returns the sorted keys of a group's members, or nil for a deployment that is in no group.
@@ -122,9 +122,10 @@ func putsOf(members Members) (puts []storage.PutDeployment, _ error) {
 	return puts, nil
 }
 
-// requiredVersion returns the version that the first member must have at the write. The store can't recognize a retried
-// write of a group, because the retry carries the new versions of the other members. So If-Match is ignored for a retry
-// whose change is already stored.
+// requiredVersion returns the resource version that the first member must have for the write to succeed. If a client
+// retries a change of a group, the store can't recognize the retry, because the command now carries the new versions of
+// the other members. The client's If-Match would then fail, so it is ignored for a retry whose change is already
+// stored.
 func (c preparedChange) requiredVersion(rq web.Request, what string, pre web.Precondition, attempt int) (uint64, error) {
 	read := c.members[0].ResourceVersion
 	if len(c.members) > 1 && pre.Version != 0 && attempt == 1 {
@@ -184,8 +185,9 @@ func readAlone(r storage.Reader, key string) (Members, error) {
 }
 
 // FirstAttemptIndex returns the log index at which an earlier request with the same Idempotency-Key began, or 0 if this
-// request is the first. It is for changes that are relative to the current state. A client that retries after a lost
-// response wants its original change, not a second one on top of it or on top of later changes. what names the change.
+// request is the first. It is for changes that depend on the current state, such as a rollback to the previous
+// revision. If a client retries one after a lost response, the change must not be made a second time on the newer
+// state. what names the change.
 func FirstAttemptIndex(rq web.Request, what string) (index uint64, err error) {
 	key, err := rq.IdempotencyKey()
 	if err != nil || key == "" {

@@ -165,8 +165,8 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 	return answerWhenSettled(rq, answer, res, code(res.Outcome), wait)
 }
 
-// keepPinnedClass copies the class that a rollback has pinned from the stored deployment into d, in case the client has
-// dropped that field.
+// keepPinnedClass handles a deployment that a rollback has pinned to an earlier definition of its class. It copies that
+// definition from the stored deployment into d, in case the client has dropped the field.
 func keepPinnedClass(rq web.Request, d *model.Deployment) error {
 	if !d.MayLackPinnedClass() {
 		return nil
@@ -196,8 +196,8 @@ func answerWhenSettled(rq web.Request, answer deploymentAnswer, res storage.Resu
 		answer.status, answer.message = "deploying", "The deployment is stored; its state is not known yet"
 		code = fasthttp.StatusAccepted
 	case settled && last.Generation > res.Generation:
-		// A rollback creates a new revision, and that may be running, but it is not what the client
-		// asked for.
+		// A later change or a rollback has replaced this write. The deployment may be running, but not as the client
+		// asked.
 		answer.status, answer.message = "replaced", "Another change or a rollback replaced it"
 	case settled && last.Condition != model.DeploymentDown && last.failed(res.Generation):
 		answer.status, answer.message = "failed", "The rollout has failed; the previous revision was kept"
@@ -295,9 +295,9 @@ func DeleteDeployment(rq web.Request, name string) error {
 	}
 }
 
-// deleteDeployment deletes a deployment from all clusters. deleted_envs lists the environments that
-// have a unit when the request arrives, or the targets if there are no units. cluster is the
-// cluster named in the request, if any, and id is the command's id.
+// deleteDeployment deletes a deployment from all clusters. The response field deleted_envs lists the environments that
+// have a unit when the request arrives, or the deployment's targets if there are no units. cluster is the cluster named
+// in the request, if any, and id is the command's id.
 func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondition) error {
 	wait, err := rq.QueryWait()
 	if err != nil {
@@ -330,9 +330,10 @@ func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondi
 	return rq.AnswerJSON(code, appendDeletion(nil, name, message, cluster, envs))
 }
 
-// answerDeletedBefore handles a request to delete a deployment from its only cluster when the
-// deployment does not exist. If the request is a retry, its first attempt deleted the deployment.
-// The store still knows the idempotency key, but the version that it applied to is no longer known.
+// answerDeletedBefore handles a request to remove a deployment from one cluster, if the deployment does not exist. The
+// request may be a retry whose first attempt deleted the whole deployment, because that was its only cluster. To find
+// out, the delete is sent again with the same idempotency key. The store remembers the key, but may report a conflict,
+// because the resource version that the first attempt sent is no longer known. Such a conflict counts as success.
 func answerDeletedBefore(rq web.Request, name, cluster, key string, pre web.Precondition) error {
 	if key == "" {
 		return pre.TranslateError(web.DeploymentMissing(name))

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// dryRunCommands runs commands on an overlay of the current state, with the same rules as at commit, and
-// calls look with the result. It stops at the first rejected command and returns that rejection.
-// look must not keep anything that the overlay returns.
+// dryRunCommands runs commands on an in-memory overlay of the current state, with the same rules as at commit, and
+// passes the result to the callback look. It stops at the first rejected command and returns that rejection. The
+// callback must not keep anything that the overlay returns.
 func dryRunCommands(rq web.Request, commands []storage.Command, look func(after storage.Reader, results []storage.Result) error) (storage.ReadInfo, error) {
 	if rq.Node.NewMachine == nil || rq.Node.PlanInput == nil {
 		return storage.ReadInfo{}, plans.ErrNoPlans()
@@ -202,7 +202,8 @@ func GetDeploymentPlan(rq web.Request, key string) error {
 	return rq.AnswerLarge(&answer)
 }
 
-// loseObjectsApplyHint is the command with which a user allows a change from files to delete objects.
+// loseObjectsApplyHint is the command to suggest if a deployment's new file would make it lose its stored objects. The
+// flag confirms that loss.
 const loseObjectsApplyHint = "oprc-pm apply -f FILE --lose-objects"
 
 // loseObjectsResumeHint tells a user how to allow the loss of objects for a change that is not applied from the

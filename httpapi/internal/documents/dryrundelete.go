@@ -27,8 +27,8 @@ func dryRunPrecondition(rq web.Request) (web.Precondition, error) {
 	return pre, err
 }
 
-// dryRunDelete responds with the predicted result of a deletion, or with the error that the
-// deletion would get. look finds what else is deleted.
+// dryRunDelete responds with the predicted result of a deletion, or with the error that the deletion would get. The
+// callback look adds to the answer what would be deleted along with the document, such as its units.
 func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint64) storage.Command, look func(r storage.Reader, answer *model.DeletionPlan) error) error {
 	pre, err := dryRunPrecondition(rq)
 	if err != nil {

@@ -51,8 +51,8 @@ func DryRunRollback(rq web.Request, change groupChange, to *[]plans.Rollback) er
 	return rq.AnswerLarge(&answers[0])
 }
 
-// planOfRollback plans one member of a rollback. A member that the group's target revision lacks is withdrawn, and has
-// no plan.
+// planOfRollback plans one deployment of a group that is rolled back together. If the deployment was not in the group
+// at the target revision, it is withdrawn (it no longer runs), and has no plan.
 func planOfRollback(rq web.Request, s plans.Subject, explain bool) (plans.Answer, error) {
 	d := &s.Deployment
 	if !d.IsWithdrawn() {

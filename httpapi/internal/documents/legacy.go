@@ -14,10 +14,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The platform's legacy package manager stores derived values in a deployment besides the desired
-// state, and its clients display them: the functions, where it runs, and its data grid. With
-// Config.Legacy, a request without ?view= gets deployments with these values filled in. They are
-// never stored: applied again, they would pin the deployment to its current clusters.
+// The platform's legacy package manager stores derived values in a deployment besides the desired state, and its
+// clients display them: the deployment's functions, clusters and data grid settings. With Config.Legacy, a request
+// without ?view= gets deployments with these values filled in. They are never stored, because as desired state they
+// would pin the deployment to its current clusters.
 
 // wantsDerivedValues reports whether the response must include the derived values that clients of the legacy package
 // manager expect in a deployment.

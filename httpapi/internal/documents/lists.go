@@ -81,8 +81,8 @@ func ListDeployments(rq web.Request) error {
 	return rq.AnswerList(list)
 }
 
-// conditionNumbers lists the conditions by their numbers in the CRM protocol, which filters may
-// use. No deployment has the first one.
+// conditionNumbers lists the deployment conditions, indexed by their numbers in the CRM protocol. A list filter may
+// give the number instead of the name. No deployment has the condition UNKNOWN.
 var conditionNumbers = []model.DeploymentCondition{
 	"UNKNOWN", model.DeploymentPending, model.DeploymentDeploying, model.DeploymentRunning, model.DeploymentDown, model.DeploymentDeleted,
 }
@@ -122,6 +122,6 @@ func deploymentQuery(rq web.Request) (storage.DeploymentQuery, error) {
 		"query parameter condition must be PENDING, DEPLOYING, RUNNING, DOWN, DELETED or its number from 1 to 5, not %q", web.Printable([]byte(condition)))
 }
 
-// summaryPages multiplies the page size for summaries, because a summary is a tenth of the size of
-// a document.
+// summaryPages is the factor by which a page of summaries may have more items than a page of full documents. A summary
+// is about a tenth of the size of a document.
 const summaryPages = 20

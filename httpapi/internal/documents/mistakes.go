@@ -18,8 +18,8 @@ var (
 	// ownMistakes are the kinds of likely mistakes that are visible in the documents alone. All other kinds are
 	// conflicts with the stored state.
 	ownMistakes = append([]string{manifest.MistakeField}, contentMistakes...)
-	// exportedMistakes are the kinds of likely mistakes that exported documents may already have had in the control
-	// plane that they come from. They are not refused on import, so that they do not block a recovery.
+	// exportedMistakes are the kinds of likely mistakes that are tolerated in documents from an export. The control
+	// plane that they come from may already have had these mistakes, and refusing them would block a recovery.
 	exportedMistakes = append([]string{manifest.MistakeCollection}, contentMistakes...)
 	// platformMistakes are the kinds of likely mistakes that are accepted from the platform's clients, because those
 	// clients can't send the parameter that allows a mistake.
@@ -80,9 +80,10 @@ func refuseMistakes(rq web.Request, written manifest.Set, command storage.Comman
 	return err
 }
 
-// subjectsAfter returns a function that reads the written deployments as they would be stored. Its first call tries the
-// command on an overlay. If the store would reject the command, the function returns zero values; the real write then
-// reports the cause, or turns out to be a retry.
+// subjectsAfter returns a function that reads the written deployments as they would be stored. On its first call, that
+// function tries the command on an in-memory overlay of the state. If the store would reject the command, the function
+// returns zero values and no error. The real write then either reports the rejection, or succeeds as the retry of an
+// earlier request.
 func subjectsAfter(rq web.Request, written manifest.Set, command storage.Command) func(key string) (plans.Subject, error) {
 	var subjects map[string]plans.Subject
 	return func(key string) (plans.Subject, error) {

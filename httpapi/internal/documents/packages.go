@@ -118,7 +118,8 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 // packageWriteQuery holds the query parameters of a write of one package. See storePackage for their meaning.
 type packageWriteQuery struct {
 	applyDeployments, force, dryRun, takeOver bool
-	// namesApplyDeployments is false if applyDeployments comes from the configuration.
+	// namesApplyDeployments is true if the request has the parameter apply_deployments. Otherwise applyDeployments
+	// comes from the node's configuration.
 	namesApplyDeployments bool
 }
 
@@ -139,9 +140,10 @@ func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
 	return q, err
 }
 
-// checkPackageWrite checks the groups that a package and its embedded deployments affect, and checks the documents for
-// likely mistakes. It skips both checks, at the cost of one short read, if the package has no deployments and its
-// functions need no check.
+// checkPackageWrite checks the rollout groups (deployments that roll out together) that the write of a package and its
+// embedded deployments affects. It also checks the documents for likely mistakes. Both checks are skipped if the
+// package has no deployments, embedded or stored, and its functions show no mistake. Finding that out costs one short
+// read.
 func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.Deployment, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
 	if len(deployments) == 0 && manifest.HasNoFunctionMistakes(pkg) && !mayBeDeployed(rq, cmd.Name) {
 		return nil

@@ -76,7 +76,7 @@ func dryRunMove(rq web.Request, command storage.MovePackages, answer model.Proje
 	return rq.AnswerResult(answer, err)
 }
 
-// addDeployments lists the deployments of the packages.
+// addDeployments fills a.Deployments with the keys of the deployments of a.Packages.
 func addDeployments(a *model.ProjectMove, r storage.Reader) error {
 	a.Deployments = []string{}
 	for _, name := range a.Packages {
@@ -91,7 +91,8 @@ func addDeployments(a *model.ProjectMove, r storage.Reader) error {
 	return nil
 }
 
-// addSecrets lists the Secrets that the deployments will use. r is the state before the move.
+// addSecrets fills a.Secrets with the Kubernetes Secrets that each moved deployment will use in its new project. r is
+// the state before the move.
 func addSecrets(a *model.ProjectMove, r storage.Reader) error {
 	a.Secrets = map[string][]string{}
 	for _, name := range a.Packages {

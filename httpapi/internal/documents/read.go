@@ -28,8 +28,8 @@ var documentReads = sync.Pool{New: func() any {
 	return d
 }}
 
-// read runs inside the view. It copies the document unchanged, so readers get exactly what was
-// stored.
+// read runs inside the store's read transaction. It copies the document into the response unchanged, so clients get
+// exactly what was stored.
 func (d *documentRead) read(r storage.Reader) error {
 	d.found, d.same = false, false
 	doc, err := r.Get(d.key)

@@ -66,8 +66,8 @@ func onlyIn(rq web.Request, name, cluster string) (version uint64, only bool, er
 	return version, only, err
 }
 
-// dropTarget removes a cluster from the explicit targets. If the deployment does not ask for that
-// cluster, it stays unchanged: its unit there is being removed, or already gone.
+// dropTarget removes a cluster from a deployment's target_envs. If the deployment neither names that cluster nor can be
+// placed there by the planner, it stays unchanged: any unit that it had there is being removed, or already gone.
 func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 	conflict := func(format string, args ...any) error {
 		e := model.Errorf(model.CodeConflict, format, args...)
@@ -87,8 +87,8 @@ func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 		return knownCluster(r, d.Key, cluster)
 	}
 	if len(d.TargetEnvs) == 1 {
-		// The other targets were removed since onlyIn checked. Without targets, the deployment
-		// could be placed anywhere.
+		// The other targets were removed since onlyIn checked. Refuse to remove the last one, because a deployment
+		// without targets could be placed anywhere.
 		return conflict("%q is the only remaining target of deployment %q: try again", cluster, d.Key)
 	}
 	d.TargetEnvs = slices.Delete(slices.Clone(d.TargetEnvs), i, i+1)
@@ -100,9 +100,9 @@ func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 	return nil
 }
 
-// plannedOnto reports whether the planner may choose a cluster that a deployment does not name. It
-// may if the deployment has no targets, if it targets one of the cluster's environments, or if the
-// cluster substitutes for a target.
+// plannedOnto reports whether the planner may choose a cluster that a deployment does not name. It may if the
+// deployment has no targets, if the deployment targets one of the cluster's environments, or if the cluster has taken
+// over from a target after a failover.
 func plannedOnto(r storage.Reader, d *model.Deployment, cluster string) (bool, error) {
 	standsIn := slices.ContainsFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.For != "" })
 	if len(d.TargetEnvs) == 0 || standsIn {

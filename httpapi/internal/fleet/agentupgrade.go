@@ -13,8 +13,8 @@ import (
 // shorter than the command line's timeout.
 const siteTimeout = 25 * time.Second
 
-// UpgradeAgent takes the next step of an agent's upgrade. The whole state of the upgrade is kept at the site, so any
-// node can take the step.
+// UpgradeAgent takes the next step in upgrading the agent of a site to a new image. The whole state of the upgrade is
+// kept at the site, so any node can take the step.
 func UpgradeAgent(rq web.Request, name string) error {
 	var asked model.AgentUpgradeRequest
 	dryRun, _, err := rq.QueryBool("dry_run")

@@ -67,9 +67,9 @@ func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
 	return clusters, showRevoked(rq, clusters)
 }
 
-// showRevoked corrects the health of sites whose agent was revoked after their last probe. A backup of the control
-// plane from just after a revocation still records the agent as connected, so a stolen site would otherwise look
-// connected after a restore.
+// showRevoked corrects the health of sites whose agent's token was revoked after the site's last health probe. Without
+// it, a stolen site could look connected after a restore of the control plane: a backup made just after the revocation
+// still records the agent as connected.
 func showRevoked(rq web.Request, clusters []model.ClusterInfo) error {
 	isConnected := func(c model.ClusterInfo) bool { return c.Health.Agent != nil && c.Health.Agent.Connected }
 	if !slices.ContainsFunc(clusters, isConnected) {
@@ -158,9 +158,9 @@ func cluster(rq web.Request) (model.ClusterInfo, error) {
 	return shown[0], err
 }
 
-// awaitClusters waits until the view of the clusters satisfies ?min_index= or an explicit
-// ?consistency=. Without either, it uses the current view, which reflects what this node has
-// applied. It also reads ?refresh=.
+// awaitClusters waits until this node's in-memory copy of the clusters is as recent as ?min_index= or an explicit
+// ?consistency= demands. Without either parameter, it only waits briefly for that copy to reflect the log entries that
+// this node has applied. It also returns the value of ?refresh=.
 func awaitClusters(rq web.Request) (refresh bool, err error) {
 	if refresh, _, err = rq.QueryBool("refresh"); err != nil {
 		return false, err
@@ -244,8 +244,8 @@ const (
 	maxFailedShown = 100
 )
 
-// setFailedClusters lists the clusters that are missing from a partial response:
-// name=class,name=class.
+// setFailedClusters sets the response headers that name and count the clusters missing from a partial response. The
+// list has the form CLUSTER=CAUSE,CLUSTER=CAUSE, where CAUSE is the kind of failure.
 func setFailedClusters(rq web.Request, failed []model.ClusterFailure) {
 	if len(failed) == 0 {
 		return
@@ -278,8 +278,8 @@ func ListMembers(rq web.Request) error {
 // neverSeen is the encoded last_seen of a cluster that has never been reached.
 var neverSeen, isNull = []byte(`"last_seen":"0001-01-01T00:00:00Z"`), []byte(`"last_seen":null`)
 
-// answerHealth responds with the health of clusters. The platform's web pages hide last_seen only
-// if it is null, and would otherwise show the year 1.
+// answerHealth responds with the health of clusters. With Config.Legacy, it replaces a zero last_seen with null,
+// because the platform's web pages would otherwise show the year 1.
 func answerHealth(rq web.Request, v any) error {
 	if !rq.Node.Config.Legacy {
 		return rq.AnswerValue(v)

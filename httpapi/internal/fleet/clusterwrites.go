@@ -95,9 +95,10 @@ func writeCluster(rq web.Request, c model.Cluster, cmd storage.PutCluster, id st
 	return res, effects, nil
 }
 
-// inheritFromStored copies the window and the auto-detected settings from the stored cluster to c, which replaces it. A
-// cluster from the nodes' configuration cannot be replaced, only cordoned, drained or given a window. For such a
-// cluster, inheritFromStored returns the version that it read, which must still be current at the write.
+// inheritFromStored copies the maintenance window and the auto-detected settings from the stored cluster to its
+// replacement c. It returns the resource version that the write must require, normally ifMatch. A cluster that is
+// defined in the nodes' configuration can only be cordoned, drained or given a window. For such a cluster, a zero
+// ifMatch becomes the version that was read, so that this check still holds at the write.
 func inheritFromStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, error) {
 	present, found, err := storedCluster(rq, c.Name)
 	if err != nil || !found {
@@ -129,8 +130,8 @@ func storedCluster(rq web.Request, name string) (c model.Cluster, found bool, er
 	return c, found, err
 }
 
-// answerCluster responds to a write of a cluster once this node's view includes it, so that the
-// client can read its own write here.
+// answerCluster responds to a write of a cluster. It first waits until this node's in-memory copy of the clusters
+// includes the write, so that the client can read its own write from this node.
 func answerCluster(rq web.Request, name string, code int, word string, res storage.Result, effects model.ClusterEffects) error {
 	rq.Node.WaitForWriteInClusterView(res.Index)
 	rq.SetETag(res.ResourceVersion)
@@ -261,9 +262,9 @@ const stillConfiguredWarning = "The cluster is deleted, but the configuration of
 const maxNamed = 5
 
 // checkNotTargeted refuses to delete a cluster while any deployment names it in target_envs, even if the cluster is
-// drained. Without the cluster, those deployments cannot reach their desired state, and their stand-in clusters have
-// nothing to stand in for. If a deployment adds the cluster between this check and the delete, its conditions report
-// the problem.
+// drained. Without the cluster, those deployments cannot reach their desired state, and a cluster that took over from
+// it in a failover would replace a target that no longer exists. If a deployment adds the cluster between this check
+// and the delete, the deployment's conditions report the problem.
 func checkNotTargeted(rq web.Request, cluster string) error {
 	var named []string
 	more := 0

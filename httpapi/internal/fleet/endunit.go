@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// DeleteReplacedUnit deletes a leftover unit that the legacy package manager had replaced with another one. It refuses
-// any other unit, because the units that a deployment runs are managed only through the deployment.
+// DeleteReplacedUnit deletes a leftover unit: one that the legacy package manager, which oprc-pm succeeds, replaced
+// with a newer unit but left running. It refuses any other unit, because the units that a deployment uses are managed
+// only through the deployment.
 func DeleteReplacedUnit(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err != nil {

@@ -146,8 +146,9 @@ func eventsSince(rq web.Request, q *storage.EventQuery) error {
 		name, web.Printable([]byte(text)))
 }
 
-// answerEvents responds with the events that q selects, oldest first. If there are none and owner
-// does not exist, it responds with not found. owner may be nil.
+// answerEvents responds with the events that q selects, oldest first. owner is the storage key of the deployment or
+// cluster that the events are about, or nil. If there are no events and that document does not exist, the response is
+// "not found".
 func answerEvents(rq web.Request, q storage.EventQuery, owner []byte) error {
 	var docs [][]byte
 	exists := true

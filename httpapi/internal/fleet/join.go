@@ -71,7 +71,8 @@ func isBelowAdmin(rq web.Request) bool {
 	return web.AuthMode(rq) == config.AuthEnforce && !web.CallerOf(rq.Ctx).Rights.Has(access.Kubernetes, access.Write)
 }
 
-// joinedCluster returns the document that a join stores, and the agent's namespace.
+// joinedCluster returns the cluster document that JoinCluster stores, and the Kubernetes namespace for the cluster's
+// agent.
 func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c model.Cluster, namespace string, _ error) {
 	c, found, err := storedCluster(rq, name)
 	if namespace = asked.Namespace; namespace == "" && c.Kubernetes != nil {

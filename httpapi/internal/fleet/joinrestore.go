@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// joinBody is the JSON body of a model.JoinRequest. It tells an absent "restore" field from false.
+// joinBody is the JSON body of a model.JoinRequest. It distinguishes an absent "restore" field from false.
 type joinBody struct {
 	model.JoinRequest
 	Restore *bool `json:"restore"`
@@ -60,8 +60,8 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 	return &restores, nil
 }
 
-// onVolumesIn returns the deployments that have served from a volume in a cluster. Each comes with the identity of its
-// project, and with one of its units there.
+// onVolumesIn returns the deployments that have kept their objects on a volume in a cluster. Each result also
+// identifies the deployment's project, and has one of the deployment's units in that cluster.
 func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _ error) {
 	err := storage.UnitsOnCluster(r, cluster, func(key, id string) (bool, error) {
 		record, err := r.Get(storage.UnitKey(key, cluster, id))
@@ -82,9 +82,10 @@ func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _
 	return subjects, err
 }
 
-// savedUntil returns the time up to which a deployment's objects at a site are saved in backups and collected changes.
-// It returns the zero time if nothing would be restored. That includes a deployment without scheduled backups or
-// without a guard, because the leader then can't detect that objects were lost.
+// savedUntil returns the time up to which a deployment's objects at a site are saved, in backups and in the later
+// writes that the leader has collected. It returns the zero time if nothing would be restored. That is also so for a
+// deployment without scheduled backups, or without a guard (the data grid's sidecar that identifies its volume),
+// because the leader then can't detect that objects were lost.
 func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, error) {
 	if s.EffectiveBackup() == nil || s.Units[0].VolumeID == "" {
 		return time.Time{}, nil
@@ -103,7 +104,8 @@ func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, e
 	return all[0].ChangesUntil, nil
 }
 
-// keysToRestore returns the keys of the deployments in a join ticket that have saved objects to restore.
+// keysToRestore returns the keys of those deployments in ticket, the response to a site's join request, that have saved
+// objects to restore.
 func keysToRestore(ticket model.JoinTicket) (keys []string) {
 	if ticket.Restores == nil {
 		return nil

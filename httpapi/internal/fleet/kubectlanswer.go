@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The responses of a site are not trusted. A stolen site can send anything, and a browser would treat it as coming from
-// the console's origin.
+// A site's responses to proxied kubectl requests are not trusted. A stolen site can send anything, and a browser would
+// treat the response as coming from the origin of our web console.
 
 var (
 	// forwardedResponseHeaders are the only headers of a site's response that are forwarded to the client.
@@ -64,8 +64,8 @@ func sanitizeResponse(answer *http.Response, request *http.Request, cluster stri
 	return nil
 }
 
-// kubectlStream relays one response on a hijacked connection. Hijacking is the only way to notice that the client of an
-// idle watch has gone.
+// kubectlStream relays one response of a site on a hijacked client connection. Hijacking is the only way to notice that
+// a client has disconnected while its Kubernetes watch sends no data.
 type kubectlStream struct {
 	conn    net.Conn
 	request *http.Request

@@ -121,7 +121,8 @@ func withRestartable(rq web.Request, answer func(ctx context.Context, unit model
 	if err := plans.MissingModule(rq, revision.Deployment.Functions); err != nil {
 		return model.Errorf(model.CodeOf(err), "the data grid would not answer after a restart: %s", web.AsModelError(err).Message)
 	}
-	// During a change there are two units, and only one of them has a pod to restart.
+	// While one unit replaces another, a cluster has two units, and only one of them has a pod to restart. So try each
+	// unit.
 	ctx, cancel := context.WithTimeout(rq.Node.Base, siteTimeout)
 	defer cancel()
 	for _, unit := range units {
@@ -151,7 +152,8 @@ func restartedUnits(rq web.Request) (d model.Deployment, units []model.UnitStatu
 	return d, units, cluster, err
 }
 
-// RestartFunctions responds once each cluster has accepted the restart or failed.
+// RestartFunctions restarts the pods of a deployment's functions. It responds once each cluster has accepted the
+// restart or failed.
 func RestartFunctions(rq web.Request) error {
 	return answerRestart(rq, web.Kubernetes.RestartFunctions)
 }

@@ -117,9 +117,9 @@ func unitAddress(rq web.Request) (id, cluster string, err error) {
 	return id, cluster, err
 }
 
-// resolveUnitID returns the id of the unit that a request refers to. The request may give a
-// deployment's key instead, because a POST of a deployment returns that as the id. It then refers
-// to the deployment's newest unit, in the given cluster if one is named.
+// resolveUnitID returns the id of the unit that a request refers to. The request may give a deployment's key in place
+// of a unit's id, because the response to a POST of a deployment calls the key "id". A key means the deployment's
+// newest unit, in the given cluster if one is named.
 func resolveUnitID(rq web.Request, id, cluster string) (string, error) {
 	var units []model.UnitStatus
 	_, err := rq.View(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {

@@ -17,9 +17,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// RollbackDeployment replaces the current revision with an earlier one, in all members of the deployment's group. The
-// settings that control how changes are made (rollout, failover) are kept. A pause is lifted, because a user who
-// asks for a rollback wants it to take effect.
+// RollbackDeployment replaces the current revision with an earlier one, in all members of the deployment's group
+// (deployments that share one rollout). The deployment keeps its current rollout and failover settings. A pause is
+// lifted, because a user who asks for a rollback wants it to take effect.
 func RollbackDeployment(rq web.Request) error {
 	wanted, err := wantedRevision(rq)
 	if err != nil {
@@ -82,8 +82,9 @@ func answerRollback(rq web.Request, members documents.Members, to plans.Rollback
 }
 
 // rollBack changes the members' documents in memory to those of the target revision, and returns a description of the
-// rollback for each member. It pins all members or none, because an unchanged member would otherwise follow later
-// changes of its package while the others stay pinned.
+// rollback for each member. A rollback pins a deployment to the revision's class and functions, so that it no longer
+// follows its package. rollBack pins all members or none, because an unpinned member would follow later changes of the
+// package while the others do not.
 func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed model.Allowed) ([]plans.Rollback, error) {
 	number, err := g.rollbackTarget(wanted, goneTargets(r))
 	if err == nil && wanted == 0 {
@@ -123,8 +124,8 @@ func (g group) liftPause() {
 type target struct {
 	model.Revision
 	pkg *model.Package
-	// moved is the revision's deployment document with the current selection of sites. It is nil if the rollback
-	// restores the document unchanged.
+	// moved is set if the rollback keeps the deployment's current selection of sites, and that selection differs from
+	// the revision's. It is then the revision's deployment document with the current selection. Otherwise it is nil.
 	moved *model.Deployment
 }
 
@@ -153,7 +154,9 @@ func (m member) targetOf(rq web.Request, r storage.Reader, subject plans.Subject
 	return to, nil
 }
 
-// atTodaysSites gives the target of a rollback the sites of today, unless their selection is held as a likely mistake.
+// atTodaysSites returns the target revision of a rollback, changed to select the sites that the deployment selects now.
+// It applies only to deployments with placement.everywhere. The revision is returned unchanged if the current selection
+// can't be planned, or if it drops sites that hold objects, which may be due to a mistyped selector.
 func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.History, to model.Revision) model.Revision {
 	if !s.Deployment.Everywhere() || node.PlanInput == nil {
 		return to
@@ -171,10 +174,12 @@ func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.
 	return moved
 }
 
-// restore writes the targets into the members.
+// restore overwrites each member's document, in memory, with the member's target revision. If the rollback would change
+// nothing, it only lifts the pause.
 func (g group) restore(targets []target) error {
-	// rejects is true if the rollback must mark a later revision as rejected. Merely reverting a file does not do that,
-	// so the rollback is needed even if the documents already have the target's content.
+	// rejects is true if the rollback must mark a later revision as rejected. A user who applies the old file again
+	// restores the content, but rejects no revision. So the rollback is then needed even if the documents already have
+	// the target's content.
 	h, to := g.common(), &targets[0].Revision
 	rejects := h.IsGoodRollbackTarget(to) && slices.ContainsFunc(h, func(r model.Revision) bool {
 		return r.Revision > to.Revision && !r.HasContentOf(to) && !h.Rejects(r.Revision)
@@ -207,9 +212,9 @@ func (m member) hasContentOf(to target) (bool, error) {
 	return same && to.Runs(class), err
 }
 
-// isAt reports whether a deployment already runs a revision, or is rolling it out. A rollback to that revision would
-// only pin the deployment to the revision's class and functions, whereas a deployment that names no functions follows
-// its package. isAt is false if the rollout of the revision has failed, so that a rollback can retry it.
+// isAt reports whether a deployment already runs a revision, or is rolling it out. A rollback to that revision should
+// be skipped: its only effect would be to pin the class and the functions, so that the deployment stops following its
+// package. isAt is false if the rollout of the revision has failed, so that a rollback can retry it.
 func (m member) isAt(number uint64) bool {
 	s := m.RolloutStatus
 	return s != nil && s.Revision == number && s.Generation == m.Generation && m.ObservedGeneration == m.Generation &&

@@ -17,8 +17,8 @@ type member struct {
 	history rollout.History
 }
 
-// group holds the members of a rollout group, or one deployment that is in no group. The deployment in the request path
-// comes first.
+// group holds the members of a rollout group (deployments that roll out together and share revision numbers), or one
+// deployment that is in no group. The deployment in the request path comes first.
 type group []member
 
 // readGroup reads the members' revisions. A member that was not part of one of the group's revisions gets a placeholder
@@ -60,8 +60,8 @@ func (g group) all(is func(member) bool) bool {
 	return !g.any(func(m member) bool { return !is(m) })
 }
 
-// common returns the revisions that all members share, as the first member has stored them. Whether a revision is good
-// or rejected is the same for all members.
+// common returns the revisions that all members share, as the first member has stored them. The first member's records
+// suffice, because a revision passes its rollout, or is rejected, for all members at once.
 func (g group) common() rollout.History {
 	name, h := g[0].Group(), g[0].history
 	if name == "" {
@@ -88,8 +88,8 @@ func (g group) pin() *model.Revision {
 	return g.common().Find(g[0].PinnedTo())
 }
 
-// isHalfPinned reports whether a rollback has pinned some members but not all. The group's releases are blocked while
-// that is so.
+// isHalfPinned reports whether some members, but not all, are pinned to a revision by a rollback. The group can't roll
+// out new revisions in that state.
 func (g group) isHalfPinned() bool {
 	return g.any(func(m member) bool { return (m.PinnedTo() == 0) != (g[0].PinnedTo() == 0) })
 }

@@ -40,9 +40,9 @@ func (g group) rollbackTarget(wanted uint64, gone func(envs []string) ([]string,
 	return r.Revision, err
 }
 
-// refuseSecondRollback refuses a rollback without an explicit revision if the leader has already rolled back
-// automatically, and target is older than the revision that the leader restored. The caller probably means to undo the
-// bad release, but would remove the good one.
+// refuseSecondRollback guards against a manual rollback just after an automatic one. It applies if the user names no
+// revision, and refuses a target that is older than the revision that the leader has already restored. The user
+// probably means to undo the bad revision, but would undo the restored one.
 func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error {
 	good := g[0].PinnedTo()
 	if target >= good || !g.any(member.wasRolledBackByLeader) || !g.any(func(m member) bool { return m.differsIn(target, good) }) {
@@ -53,9 +53,11 @@ func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error 
 	return allowed.Refuse(model.CodeConflict, model.Mistake{Kind: model.MistakeUndo, Subject: g[0].Key, Message: text})
 }
 
-// wasRolledBackByLeader reports whether the member's pin comes from an automatic rollback.
+// wasRolledBackByLeader reports whether the member is pinned to an earlier revision because the leader rolled it back
+// automatically.
 func (m member) wasRolledBackByLeader() bool {
-	// The status lags behind the leader's write of the rollback, which raises the generation by one.
+	// The leader's rollback raises the deployment's generation by one, and the status is updated only later. So also
+	// accept a status from the previous generation that announces the rollback.
 	if m.RolledBack() != nil || m.RolloutStatus.AboutToReturn() && m.Generation == m.RolloutStatus.Generation+1 {
 		return true
 	}
@@ -93,8 +95,8 @@ func (g group) preGroupHint() string {
 }
 
 // defaultTarget returns the revision that a rollback restores if the user names none, or nil. present is the revision
-// that the stored documents ask for. It is the zero value if a document has changed since the newest revision passed
-// its rollout.
+// that matches the members' stored documents. present is the zero value if a document has changed since the newest
+// revision passed its rollout.
 func (g group) defaultTarget() (target *model.Revision, present model.Revision) {
 	h := g.common()
 	newest, pin := *cmp.Or(h.Find(g.newest()), &model.Revision{}), g.pin()
@@ -114,8 +116,8 @@ func (g group) defaultTarget() (target *model.Revision, present model.Revision) 
 	return g.goodRevisionBefore(newest.Revision), newest
 }
 
-// goodRevisionBefore returns the newest good revision that is older than from, and in which some member's content
-// differs from revision from. It returns nil if there is none.
+// goodRevisionBefore returns the newest good revision (one that has passed its rollout) that is older than revision
+// from, and differs from it in some member's content. It returns nil if there is none.
 func (g group) goodRevisionBefore(from uint64) *model.Revision {
 	return newestGoodRevision(g.common(), func(r *model.Revision) bool {
 		return r.Revision < from && g.any(func(m member) bool { return m.differsIn(r.Revision, from) })
@@ -153,8 +155,8 @@ func classesDiffer(a, b model.Revision) bool {
 	return a.Class != nil && b.Class != nil && !a.Runs(*b.Class)
 }
 
-// sameButProject reports whether two revisions may differ only in the project of their Secrets,
-// which no rollback changes.
+// sameButProject reports whether the only difference between two revisions may be that the package was moved to another
+// project, which gives the deployments other Secrets. A rollback can't undo such a move.
 func (g group) sameButProject(one, other uint64) bool {
 	mayHaveMoved := func(m member) bool {
 		a, b := m.part(one), m.part(other)

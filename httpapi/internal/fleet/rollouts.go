@@ -18,15 +18,15 @@ import (
 )
 
 // PauseDeployment answers POST /api/v1/deployments/{key}/pause. Like a resume, it acts on all members of the
-// deployment's group.
+// deployment's group (deployments that share one rollout).
 func PauseDeployment(rq web.Request) error {
 	return pause(rq, true, "paused")
 }
 
-// ResumeDeployment lifts the pause of a rollout. It also retries a rollout that has stopped; a stop applies to one
-// generation, so it pauses first to create a new generation. If the rollout waits because the clusters run something
-// other than the documents say, a resume allows the documents to replace that. If the request names a revision,
-// ResumeDeployment only approves that revision.
+// ResumeDeployment lifts the pause of a rollout. It also retries a rollout that has failed or lost its clusters. Such a
+// stop applies to one generation of the deployment, so the rollout is first paused, which creates a new generation. If
+// the rollout waits because the clusters run something other than what the stored documents ask for, a resume allows
+// the rollout to replace what they run. If the request names a revision, ResumeDeployment only approves that revision.
 func ResumeDeployment(rq web.Request) error {
 	revision, err := wantedRevision(rq)
 	if err != nil {
@@ -119,9 +119,9 @@ func stoppedRollout(members documents.Members) bool {
 
 func isPaused(d *model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paused }
 
-// AllowObjectLoss allows a deployment's change that is waiting, or about to wait, to delete data
-// grids together with their objects. The permission covers only the current plan; a later plan
-// waits again. It does not cover the other members of a group.
+// AllowObjectLoss gives a user's permission for a change that deletes data grids together with their objects. The
+// rollout of such a change waits for this permission. It covers only the deployment's current plan; a later plan waits
+// again. It does not cover the other members of a group.
 func AllowObjectLoss(rq web.Request) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
@@ -138,8 +138,8 @@ func AllowObjectLoss(rq web.Request) error {
 			return model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 		}
 		made = plans.MergeWithUnits(made, subject, in.Clusters)
-		// An update that was given up deletes no more objects, but the rollback to the good revision may. So use the
-		// plan of the good revision.
+		// If the update was given up and its rollback is blocked, the update deletes no more objects, but the rollback
+		// may. So give the permission for the plan of the rollback's target, the last revision that passed its rollout.
 		wasGivenUp := d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseRollbackHindered
 		if good := plans.ReadRollout(rq.Node, subject, in, &made).GoodPlan; wasGivenUp && good != nil {
 			made = *good
@@ -161,8 +161,9 @@ func AllowObjectLoss(rq web.Request) error {
 
 func pause(rq web.Request, paused bool, word string) error {
 	members, res, err := documents.ChangeGroup(rq, word, func(_ storage.Reader, members documents.Members) error {
-		// A user who lifts a pause may not know that the clusters run something other than the documents say. So
-		// overriding that difference takes a separate resume, when no member is paused.
+		// A user who lifts a pause may not know that the clusters run something other than what the stored documents
+		// ask for. So that resume does not allow the rollout to replace what they run. That takes another resume, sent
+		// while no member is paused.
 		if !paused && !slices.ContainsFunc(members, isPaused) && slices.ContainsFunc(members, (*model.Deployment).ClustersDiffer) {
 			for _, d := range members {
 				d.ChangeRollout(func(r *model.Rollout) { r.Approved = d.Override() })

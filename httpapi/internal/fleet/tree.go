@@ -54,9 +54,9 @@ const (
 	podCountTimeout    = 2 * time.Second
 )
 
-// countPods adds the replica counts to the functions in a deployment's least healthy clusters, which come first in the
-// tree. If a cluster does not answer in time, its functions get no counts, because the tree is needed most when a
-// cluster is unhealthy.
+// countPods adds replica counts to the functions in the tree, for the least healthy clusters only, which come first. If
+// a cluster does not answer in time, its functions just get no counts. The request must not fail then, because the tree
+// is needed most when a cluster is unhealthy.
 func countPods(rq web.Request, root model.ResourceNode, units []model.UnitStatus) {
 	ctx := rq.TimeoutContext(podCountTimeout)
 	defer ctx.Release()
@@ -135,8 +135,8 @@ func viewTree(rq web.Request, choose func(storage.Reader) ([]string, error)) ([]
 	return deployments, nil
 }
 
-// firstMember returns the index of the branch that already shows the rollout of d's group, or -1. The branches belong
-// to one package.
+// firstMember returns the index of the branch that already shows the rollout of d's group (deployments of one package
+// that share a rollout), or -1. All branches must belong to d's package.
 func firstMember(branches []branch, d *model.Deployment) int {
 	return slices.IndexFunc(branches, func(b branch) bool { return d.Group() != "" && b.subject != nil && b.Document.Group() == d.Group() })
 }

@@ -65,7 +65,7 @@ func takeOver(rq web.Request, serve func(net.Conn)) error {
 	rq.Ctx.HijackSetNoResponse(true)
 	rq.Ctx.Hijack(func(net.Conn) {
 		// Serve in a new goroutine, because fasthttp holds the request and its buffers until this function returns. The
-		// hub of the tunnels closes the connection when it stops.
+		// goroutine ends at shutdown, when rq.Node.Sites, which manages the tunnels, closes the connection.
 		go func() {
 			defer conn.Close()
 			serve(conn)

@@ -112,8 +112,8 @@ func GetClusterMappings(rq web.Request, key string) error {
 	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '}', '\n'))
 }
 
-// mappedUnits keeps one CRM-confirmed unit per cluster. If one unit is replacing another, it keeps
-// the one that stays.
+// mappedUnits returns one unit per cluster, chosen among the units that have an id in the cluster's CRM. If one unit is
+// replacing another, it returns the replacement.
 func mappedUnits(units []model.UnitStatus) []model.UnitStatus {
 	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.CRMID == "" })
 	rank := func(u model.UnitStatus) uint64 {

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// IgnoreWindows lets the current rollout of a deployment, or of its group, change clusters outside their windows. The
-// permission is stored in the revision and not in the deployment's document, because a developer may write that
-// document without having this right.
+// IgnoreWindows lets the current rollout of a deployment, or of its whole rollout group, change clusters outside their
+// maintenance windows. The permission is stored in the revision and not in the deployment's document, because a
+// developer may write that document but may not override windows.
 func IgnoreWindows(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
@@ -59,8 +59,9 @@ func liftOf(rq web.Request, d *model.Deployment, revision model.Revision) storag
 	}}}
 }
 
-// presentRevision returns the revision that the stored documents ask for. It fails if the leader has not begun that
-// rollout yet, so that a request just after a fix does not speed up the faulty revision before it.
+// presentRevision returns the revision that matches the stored deployment and its package. It fails if the leader has
+// not begun the rollout of that revision yet. Otherwise a user who applies a fix and at once asks to ignore windows
+// would speed up the faulty revision before the fix.
 func presentRevision(node *web.Node, subject plans.Subject) (model.Revision, error) {
 	d, in := &subject.Deployment, plans.Input(node, subject)
 	if persistent := d.Persistent(); persistent.Reason == model.ReasonNoVolume {

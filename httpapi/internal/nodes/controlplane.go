@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// adminOf returns the ClusterAdmin. Not every storage driver has servers to manage.
+// adminOf returns the interface that manages the control plane's Raft servers, or an error if the node's storage driver
+// is not Raft.
 func adminOf(rq web.Request) (web.ClusterAdmin, error) {
 	if rq.Node.Admin == nil {
 		return nil, model.Errorf(model.CodeFailedPrecondition, "this node's storage driver has no servers to manage; that requires storage.type raft")
@@ -21,7 +22,8 @@ func adminOf(rq web.Request) (web.ClusterAdmin, error) {
 	return rq.Node.Admin, nil
 }
 
-// ControlPlaneHealth returns the leader's view of the servers. A caller who may list tokens also learns which expire soon.
+// ControlPlaneHealth returns the health of the control plane's servers, as the leader sees it. A caller who may list
+// access tokens also gets a warning for each token that expires soon.
 func ControlPlaneHealth(rq web.Request) error {
 	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
@@ -75,7 +77,7 @@ func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, er
 	return state, err
 }
 
-// Compact shrinks this node's files. That takes longer than the usual request timeout.
+// Compact shrinks this node's storage files. It has its own timeout, because it takes longer than other requests.
 func Compact(rq web.Request) error {
 	admin, err := adminOf(rq)
 	if err != nil {

@@ -55,8 +55,8 @@ func newestEvent(r storage.Reader, q storage.EventQuery, reasons ...string) (fou
 }
 
 const (
-	// backupSummaryTTL is how long the state of the backups is cached. They are remote, and many clients
-	// may ask.
+	// backupSummaryTTL is how long the state of the backups is cached. Reading it means listing remote storage, and
+	// many clients may ask.
 	backupSummaryTTL = 30 * time.Second
 	// backupListTimeout is the timeout for listing the backups at their destinations.
 	backupListTimeout = 2 * time.Second
@@ -99,9 +99,10 @@ func (b *backupSummaryCache) forget() {
 	b.at = time.Time{}
 }
 
-// summarizeBackups computes the age of this control plane's backups from the list of all backups, newest
-// first. Other control planes may use the same destination. A backup dated in the future comes from
-// a clock that was ahead, and the schedule ignores it.
+// summarizeBackups fills b with the time and size of this control plane's newest backup, and the time of the next
+// scheduled one. list has all backups, newest first. Those of other control planes, which may use the same destination,
+// are skipped. So are backups dated in the future: they come from a clock that was ahead, and the scheduler ignores
+// them too.
 func summarizeBackups(b *model.BackupSummary, list []model.StoredBackup, interval time.Duration) {
 	newest, soon := map[string]time.Time{}, time.Now().Add(time.Minute)
 	var oldest time.Time // the oldest among each destination's newest backup

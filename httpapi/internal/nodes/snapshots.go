@@ -41,8 +41,9 @@ func snapshotsOf(rq web.Request) (web.Snapshots, error) {
 	return rq.Node.Snapshots, nil
 }
 
-// stillAllowed checks the caller's rights again, in a view with the consistency that opts asks for. Backups are read
-// and restored outside the views that normally check rights, and this node may not have seen a revocation yet.
+// stillAllowed checks the caller's rights again, by an empty read of the store with the consistency that opts asks for.
+// Other requests get this check when they read the store, but saving or restoring a backup bypasses such reads. Without
+// the check, a node that lags behind could accept a revoked token.
 func stillAllowed(rq web.Request, opts storage.ReadOptions) error {
 	if web.AuthMode(rq) != config.AuthEnforce {
 		return nil
@@ -176,8 +177,8 @@ func (h *Handlers) RestoreSnapshot(rq web.Request) error {
 	})
 }
 
-// recordRestore stores the event about a restore. The event is a command of its own, because
-// the meaning of the existing command for a restore must never change.
+// recordRestore stores an event that reports the restore of a backup. The restore command can't add the event itself,
+// because the effect of an existing command in the replicated log must never change.
 func recordRestore(rq web.Request, h backup.Header) {
 	event := model.Event{
 		Type: model.EventWarning, Kind: model.EventAboutNode, Name: rq.Node.NodeName, Reason: model.EventBackupRestored,
@@ -193,8 +194,8 @@ func recordRestore(rq web.Request, h backup.Header) {
 	}
 }
 
-// suspendedPublications returns all publications, as DEPLOYMENT/NAME. It is called just after a restore, which suspends
-// all of them.
+// suspendedPublications returns all publications (files of objects that the leader delivers to sites), as
+// DEPLOYMENT/NAME. It is called just after a restore, which suspends the delivery of all of them.
 func suspendedPublications(rq web.Request) (names []string) {
 	// An error only loses the warning. The list of each deployment's publications still shows that they are suspended.
 	_, _ = rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) error {

@@ -14,7 +14,7 @@ import (
 // Answer is a deployment's plan as the API returns it: where the deployment would run, and how its units would change.
 type Answer struct {
 	model.Plan
-	// unaffected is reported only by Short.
+	// unaffected is the value for DeploymentPlan.Unaffected. Only the short form of a plan reports it; see Short.
 	unaffected bool
 }
 
@@ -41,8 +41,8 @@ type DeploymentPlan struct {
 	Unaffected bool `json:"unaffected,omitempty"`
 }
 
-// Make computes where a deployment should run, from the same input as the dispatcher. Having no
-// plan is not an error, because the write would still be accepted.
+// Make computes where a deployment should run, from the same input that the leader's dispatcher uses. If the deployment
+// can't be placed, the Answer says why, and there is no error, because the store would still accept the deployment.
 func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 	drafted := s.draft(rq.Node, explain)
 	in := drafted.in

@@ -19,9 +19,9 @@ import (
 var everywhereMark = []byte(`"everywhere":true`)
 
 // EffectsOf predicts the effects of storing a cluster: which deployments come to it or leave it, and whether a freeze
-// begins or ends. It reads no other cluster, because one command may write a thousand of them. So it does not predict
-// effects that depend on other clusters or on load: affinity, a full cluster, and where a deployment without
-// placement.everywhere moves.
+// (a period without rollouts) begins or ends. It reads no other cluster, because one command may write a thousand of
+// them. So it does not predict effects that depend on other clusters or on load: affinity, a full cluster, and where a
+// deployment without placement.everywhere moves.
 func EffectsOf(r storage.Reader, after model.Cluster) (model.ClusterEffects, error) {
 	var effects model.ClusterEffects
 	before, err := web.StoredDocuments{Reader: r}.GetCluster(context.Background(), after.Name)
@@ -120,8 +120,9 @@ func mayStay(d *model.Deployment, c *model.Cluster) bool {
 	return isAmong(d.AvailableEnvs)
 }
 
-// RecordFreeze records an event if a write has begun or ended a freeze. The state machine can't do that, because
-// the meaning of an existing command must never change.
+// RecordFreeze records an event if a write has begun or ended a cluster's freeze, during which no rollout reaches it.
+// The command that stores the cluster can't add the event itself, because the effect of an existing command in the
+// replicated log must never change.
 func RecordFreeze(rq web.Request, cluster string, effects model.ClusterEffects, written storage.Result) {
 	event := model.Event{Type: model.EventNormal, Kind: model.EventAboutCluster, Name: cluster, Cluster: cluster}
 	switch {

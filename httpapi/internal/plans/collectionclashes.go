@@ -19,8 +19,8 @@ import (
 // grid by the name of its collection. If two data grids in a cluster use the same name, each gets some of the calls,
 // and so some of the objects. That happens when a user changes a deployment's key in a file.
 
-// arrival is a written deployment that may bring a collection to a cluster. hadCollections and hadClusters are the
-// collections and the clusters of its stored version.
+// arrival is a deployment in the write that may begin to serve a collection in some cluster. hadCollections and
+// hadClusters are the collections and the clusters of the deployment's stored version.
 type arrival struct {
 	*model.Deployment
 	hadCollections, hadClusters []string
@@ -130,9 +130,9 @@ func (t *clashSearch) keysByCollection() (keys map[string][]string, _ error) {
 	return keys, err
 }
 
-// checkCollection adds a finding if a would newly serve collection in a cluster where one of the deployments in keys
-// also serves it. It reports whether it found a clash with another project, which is the worst case and ends the search
-// for this collection. Within one project, only the first clash is reported.
+// checkCollection adds a finding if deployment a would begin to serve collection in a cluster where one of the
+// deployments in keys also serves it. It reports whether it found a clash with another project, which is the worst case
+// and ends the search for this collection. Within one project, only the first clash is reported.
 func (t *clashSearch) checkCollection(a arrival, collection string, keys []string) (isWorst bool, _ error) {
 	ours, err := t.holder(a.Key)
 	if err != nil {
@@ -212,8 +212,9 @@ func (t *clashSearch) clustersOf(s Subject) map[string]bool {
 	}
 	for i := range s.RecordedUnits {
 		u := &s.RecordedUnits[i]
-		// A claim keeps its objects after its deployment is deleted, so a new deployment with another key would start
-		// without them. A unit with a volume therefore counts even if its deployment is being deleted.
+		// A PersistentVolumeClaim keeps its objects after its deployment is deleted, and a new deployment with another
+		// key would start without them. A unit with a volume therefore counts even if this write deletes its
+		// deployment.
 		if u.Phase != model.UnitDeleting && (u.Volume != nil || u.Stateful && drafted.err != nil && !isLeaving) {
 			holds[u.Cluster] = true
 		}

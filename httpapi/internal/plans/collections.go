@@ -27,8 +27,9 @@ func seenBy(rq web.Request) func(project string) bool {
 	}
 }
 
-// CollectionWarnings returns a warning for each collection of the stored deployments that CheckCollections would
-// refuse. That check costs a scan, so only names that users chose are checked. On an error, only the warning is lost.
+// CollectionWarnings returns a warning for each collection of the given deployments that CheckCollections would refuse.
+// That check needs a scan of the store, so it covers only collections that a deployment names explicitly, and not
+// default names. On an error, the warnings are left out.
 func CollectionWarnings(rq web.Request, index uint64, stored []storage.PutDeployment) (warnings []string) {
 	projects := map[string]string{}
 	for _, put := range stored {

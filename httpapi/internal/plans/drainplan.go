@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// DryRunDrain responds with where a cluster's deployments would move.
+// DryRunDrain responds with the clusters to which a cluster's deployments would move if it were drained.
 func DryRunDrain(rq web.Request) error {
 	name, err := rq.PathParam("name")
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// groupCache caches the plans and the rollout of a group's members during one request. Without it, planning each member
-// would plan all the others again. It is not safe for concurrent use.
+// groupCache caches the plans and the rollout of a group's members during one request. A group is a set of deployments
+// that share one rollout. Without the cache, planning each member would plan all the others again. It is not safe for
+// concurrent use.
 type groupCache struct {
 	// drafts holds each member's plan, by the member's key.
 	drafts map[string]draft
@@ -58,7 +59,8 @@ type groupRollout struct {
 	cachedPreview *rolloutPreview
 }
 
-// rolloutPreview is the predicted course of a rollout, which is the same in the plans of all members of a group.
+// rolloutPreview is the predicted course of a rollout: its waves (the sets of clusters that are updated together, in
+// order), and the clusters that are held back. All members of a group have the same preview.
 type rolloutPreview struct {
 	group *model.GroupPlan
 	waves []model.Wave
@@ -119,7 +121,8 @@ func (g *groupRollout) preview() rolloutPreview {
 
 func lacksPlan(s rollout.DeploymentInput) bool { return s.Plan == nil && !s.Deployment.IsWithdrawn() }
 
-// describe returns a summary of the group's release: its members, which of them change, and why it would be blocked.
+// describe returns a summary of the group's rollout: the group's members, which of them change, and why the rollout
+// would be blocked, if it would.
 func (g *groupRollout) describe() *model.GroupPlan {
 	first := g.members[0].Deployment
 	described := &model.GroupPlan{Name: first.Group(), Package: first.PackageName}

@@ -44,9 +44,9 @@ func CheckGroups(rq web.Request, set manifest.Set) error {
 	return err
 }
 
-// GroupProblems checks the groups that a set of documents changes, as they would be after the write. It refuses a group
-// that could not be rolled back. It returns a warning for each group whose releases would be blocked because its
-// members disagree.
+// GroupProblems checks the groups (deployments that share one rollout) that a set of documents changes, as they would
+// be after the write. It refuses a group that could not be rolled back. It returns a warning for each group whose
+// rollouts would be blocked because its members' settings conflict.
 func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings []model.Problem, _ error) {
 	touched := map[string]bool{}
 	for i := range set.Packages {
@@ -78,8 +78,9 @@ func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings
 	return warnings, nil
 }
 
-// refuseJoin refuses to add a running deployment to a group if it has not
-// passed with placement.everywhere, because the group's first revision has the good content of each member.
+// refuseJoin refuses to add an existing deployment to a group, unless it already has placement.everywhere. Its last
+// revision that passed a rollout, if there is one, must have that setting too, because the group's first revision is
+// built from that revision of each member.
 func refuseJoin(r storage.Reader, d *model.Deployment) error {
 	stored, _, err := web.ReadDeployment(r, d.Key)
 	if err != nil || stored.Revision == 0 || stored.Group() != "" {
@@ -117,7 +118,8 @@ func newWrittenSet(set manifest.Set) writtenSet {
 
 func (w writtenSet) has(d *model.Deployment) bool { return w.deployments[d.Key] }
 
-// groupsOf returns the members of each group of a package that the write affects, sorted by key.
+// groupsOf returns those groups of a package that the write affects. Each group is a list of its members, sorted by
+// key.
 func (w writtenSet) groupsOf(r storage.Reader, pkg string) (groups [][]*model.Deployment, _ error) {
 	all := slices.Clone(w.members[pkg])
 	err := storage.ByPackage.Scan(r, pkg, "", func(key string) (bool, error) {
@@ -173,7 +175,8 @@ func (w writtenSet) refuseSize(r storage.Reader, members []*model.Deployment) er
 	return nil
 }
 
-// pinnedSize returns the bytes that a rollback to this version of a deployment would store.
+// pinnedSize returns how many bytes a rollback to this version of a deployment would store. A rollback copies the class
+// and the functions from the package into the deployment's document.
 func (w writtenSet) pinnedSize(r storage.Reader, d model.Deployment) (_ int, err error) {
 	pkg := w.packages[d.PackageName]
 	if pkg == nil {

@@ -20,7 +20,8 @@ type Write struct {
 	// Unchanged holds the KIND/NAME of each document that is known to equal its stored version. Such a document adds no
 	// new mistake.
 	Unchanged map[string]bool
-	// Leaving has the keys of the deployments that are deleted with the write, or soon after it.
+	// Leaving has the keys of the deployments that this write deletes, or that the client has announced it will delete
+	// afterwards.
 	Leaving map[string]bool
 }
 
@@ -30,7 +31,8 @@ type Review struct {
 	write    Write
 	written  map[string]*model.Deployment
 	findings []Finding
-	// unpinned maps each deployment whose rollback the write ends to the revision that the rollback had pinned.
+	// unpinned covers the deployments that a rollback has pinned to an earlier revision, and whose pin this write
+	// removes. It maps each key to that revision.
 	unpinned map[string]uint64
 	// arriving lists the deployments that the write may bring to a new cluster, or give a new collection.
 	arriving []arrival
@@ -43,11 +45,13 @@ type Review struct {
 // Finding is a likely mistake in a write, with the warning to show if the write is not refused for it.
 type Finding struct {
 	model.Mistake
-	// Warning has no message if the route has a warning of its own for the mistake.
+	// Warning is the warning to show. Its message is empty if the request's handler already warns about the mistake in
+	// another way.
 	Warning model.Problem
 	// IsStored means that the stored documents already have the mistake.
 	IsStored bool
-	// HarmsOtherProject means that the mistake harms another project.
+	// HarmsOtherProject means that the mistake harms a project other than that of the written deployment, for example
+	// by serving the same collection.
 	HarmsOtherProject bool
 }
 
@@ -157,8 +161,9 @@ func (v *Review) platformsIn(node *web.Node) map[string]bool {
 	return isRegistered
 }
 
-// findPersistentCopies finds the new deployments of persistent classes that would run in memory, because they ask for
-// several clusters. Other CRMs than the platform's decide for themselves where objects are.
+// findPersistentCopies finds the new deployments of persistent classes that would keep their objects in memory, because
+// they ask for several clusters. It does nothing if no cluster runs the platform's own CRM, because other CRMs decide
+// for themselves where to keep objects.
 func (v *Review) findPersistentCopies(platforms map[string]bool, after func(key string) (Subject, error)) error {
 	for i := 0; i < len(v.copied) && len(platforms) > 0; i++ {
 		s, err := after(v.copied[i])
@@ -188,8 +193,8 @@ func (v *Review) findCutPlacements(node *web.Node) {
 	}
 }
 
-// findRereleases finds deployments whose rollback the write ends, although the write still has the version that was
-// rolled back. That happens because a pipeline applies all files whenever one of them changes.
+// findRereleases finds deployments for which the write would roll out a bad version again after a rollback. That
+// happens if the files still have the bad version, and a CI pipeline applies all files whenever one of them changes.
 func (v *Review) findRereleases(rq web.Request, after func(key string) (Subject, error)) error {
 	var groups []string
 	for i := range v.write.Set.Deployments {

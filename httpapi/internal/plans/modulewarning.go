@@ -84,8 +84,9 @@ func loopbackHost(address string) string {
 	return ""
 }
 
-// compilePause returns a warning if a new data grid with modules is to take over a volume, and otherwise "". The
-// serving data grid must stop before the new one can begin to compile, so calls fail meanwhile.
+// compilePause returns a warning if the plan replaces a running data grid with a new one that uses the same volume and
+// has WebAssembly modules. Otherwise it returns "". The old data grid must stop before the new one can begin to compile
+// the modules, so calls fail meanwhile.
 func compilePause(made plan.Plan, have []model.UnitStatus) string {
 	if made.Volume() == nil || !made.Units[0].HasModules() {
 		return ""

@@ -11,9 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReadRollout returns a deployment's rollout as the dispatcher sees it, but without what only the leader knows: the
-// results of checks, and how long it has waited. made is the plan for the input in, after MergeWithUnits. For a member
-// of a group, the policy, the status and the clusters are those of the whole group.
+// ReadRollout returns a deployment's rollout as the leader's dispatcher sees it, but without what only the leader
+// knows: the results of rollout checks, and how long the rollout has waited. made is the plan for the input in, after
+// MergeWithUnits. For a member of a group (deployments that share one rollout), the policy, the status and the clusters
+// are those of the whole group.
 func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.Situation {
 	return s.rollout(node, in, made).of(s.Deployment.Key)
 }
@@ -44,9 +45,9 @@ func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) r
 	}
 }
 
-// undone returns the number of the revision whose content a plan would release again, if that revision is rejected or
-// the current rollback has undone it. Otherwise it returns 0. In a group, the content of all members is compared
-// together.
+// undone finds out whether a plan would roll out the content of a bad revision again. A revision is bad if it was
+// rejected, or if the current rollback has undone it. undone returns that revision's number, or 0. In a group, the
+// content of all members is compared together.
 func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	if s.Deployment.Group() == "" {
 		return undoneIn(s.history, s.NewestRevision, func(r model.Revision) bool { return r.IsPlannedAs(made.Template, made.ClassSpec) })
@@ -55,8 +56,9 @@ func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	if found.Update.Revision == 0 || len(found.History) == 0 {
 		return 0
 	}
-	// A revision from before the group existed covers only one member, so comparing with it can't show that the
-	// combination of members is new.
+	// If some member's content is new, no earlier revision can match the whole group, so look only for a repeated
+	// change. This test must come first: a revision from before the group existed covers only one member, and could
+	// match although another member is new.
 	if slices.ContainsFunc(rolled.found, hasNewContent) {
 		return repeatedChange(rolled.found, found.History)
 	}
@@ -64,8 +66,8 @@ func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	return cmp.Or(whole, repeatedChange(rolled.found, found.History))
 }
 
-// repeatedChange returns the number of a group's rejected revision if the newest revision repeats all of its changes,
-// even along with other changes. Otherwise it returns 0.
+// repeatedChange looks for a rejected revision of a group whose changes the pending update would all make again,
+// possibly along with other changes. It returns that revision's number, or 0.
 func repeatedChange(members rollout.Group, h rollout.History) uint64 {
 	for i, r := range slices.Backward(h) {
 		before := h[:i].Good()
@@ -124,10 +126,12 @@ func named(clusters []plan.Cluster, names []string) []plan.Cluster {
 	})
 }
 
-// previewWaves returns the predicted waves of a rollout, and the clusters that are in no wave.
+// previewWaves returns the predicted waves of a rollout, which are the sets of clusters that are updated together, in
+// order. held describes the clusters that are held back, and so are in no wave.
 func previewWaves(s rollout.Situation) (waves []model.Wave, held []string) {
 	if s.Previous != nil && s.Previous.Reason == model.RolloutClustersDiffer {
-		// Only the leader can compare these files with what the clusters run.
+		// The rollout is paused because the clusters run something other than the stored documents. Only the leader can
+		// find out whether the new documents match what the clusters run.
 		return nil, []string{"paused since a restore or an import, unless these files match what its clusters run; then no unit changes"}
 	}
 	forecast := rollout.Preview(s.Policy, s.Previous, s.Clusters, rollout.Clock{Now: time.Now()})
@@ -135,8 +139,8 @@ func previewWaves(s rollout.Situation) (waves []model.Wave, held []string) {
 		waves = all
 	}
 	for _, h := range forecast.Held {
-		// Skip the causes that are reported elsewhere. Answer.WaitReason covers objects and access, and the group's
-		// warning covers its members.
+		// Skip the causes that are reported elsewhere. The plan's field Waits reports a loss of objects or missing
+		// access to Kubernetes, and the group's warning reports problems with the group's members.
 		isTold := h.Cause == model.CauseObjects || h.Cause == model.CauseAccess || h.Cause == model.CauseGroup
 		if !isTold {
 			held = append(held, h.String())

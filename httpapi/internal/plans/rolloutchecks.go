@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ValidateRolloutChecks refuses a rollout check whose method could never be called, unless force is set. It always
-// refuses a check that could reach the objects of another project, just as a user's call would be refused.
+// ValidateRolloutChecks validates the rollout checks of the deployments in set. Such a check is a method call that must
+// succeed before a rollout goes on. A check whose method could never be called is refused, unless force is set. A check
+// that could reach the objects of another project is always refused, just as a user's call would be.
 func ValidateRolloutChecks(rq web.Request, set manifest.Set, force bool) error {
 	set.Deployments = slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return d.Check() == nil })
 	if len(set.Deployments) == 0 {

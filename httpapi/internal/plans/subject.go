@@ -43,7 +43,8 @@ type Subject struct {
 	// LoseObjectsHint tells the user how to allow the loss of objects for a change that is not stored yet. It is empty
 	// for a stored change.
 	LoseObjectsHint string
-	// OtherMembers holds the other members of the deployment's group, sorted by key.
+	// OtherMembers holds the other members of the deployment's group (deployments that share one rollout), sorted by
+	// key.
 	OtherMembers []Subject
 	// shared is the cache of the deployment's group. It is set only for a member of a group that was read by a
 	// SubjectReader.

@@ -27,7 +27,7 @@ func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 	if len(unknown) == 0 {
 		return
 	}
-	// The cluster may have been added a moment ago, through another node.
+	// An unknown target may be a cluster that was added a moment ago through another node, so catch up and check again.
 	if err := rq.WaitForClusterView(index); err != nil {
 		return
 	}
@@ -49,8 +49,8 @@ func WarnUnusedNames(rq web.Request, deployments ...model.Deployment) {
 	if len(unused()) == 0 {
 		return
 	}
-	// The cluster may have been added a moment ago, through another node. On an error, only the
-	// warning is lost.
+	// A name that looks unknown may belong to a cluster that was added a moment ago through another node, so catch up
+	// and check again. On an error, the warning is left out.
 	info, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(storage.Reader) error { return nil })
 	if err == nil && rq.WaitForClusterView(info.Index) == nil {
 		texts := unused()

@@ -24,16 +24,18 @@ const (
 // checkedPlan is a plan with its warnings, including what the cluster reports about the plan's volume.
 type checkedPlan struct {
 	plan.Plan
-	// warning joins all warnings about the plan. For example, a persistent class gets no volume, or a volume that
-	// already holds objects or has another size; a cluster can't reach a module; a class pauses to compile a module; a
-	// check or a canary can't work; or a method has no function.
+	// warning joins all warnings about the plan. Examples are a persistent class that gets no volume, a volume that
+	// already holds objects or has another size than requested, a module that a cluster can't download, downtime while
+	// modules compile, a rollout check or canary that can't work, and a method without a function.
 	warning string
-	// oldClaim is the claim that the deployment left behind when it last ran in the cluster to which it now moves.
+	// oldClaim is set if the deployment moves back to a cluster in which it ran before. It is the PersistentVolumeClaim
+	// (claim) that the deployment left behind there.
 	oldClaim model.BoundClaim
 }
 
-// planWithWarnings adds the warnings to a plan. It asks the cluster about a volume that is not in use yet, or that
-// should have a certain size. If the cluster can't provide the volume, it may plan again without one.
+// planWithWarnings adds the warnings to a plan. If the plan's volume is not in use yet, or should have a certain size,
+// it asks the cluster about that volume. If the cluster can't provide the volume, the deployment is planned again
+// without one, unless it requires a volume or has already served calls.
 func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (checkedPlan, error) {
 	in, made, err := drafted.in, drafted.made, drafted.err
 	var warning string
@@ -131,7 +133,7 @@ func sameClassWarning(rq web.Request, d *model.Deployment, made plan.Plan) (warn
 	return warning
 }
 
-// sizeWarning says that a claim is larger than the deployment asks for, or returns "".
+// sizeWarning returns a warning if a PersistentVolumeClaim is larger than the deployment asks for, and otherwise "".
 func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
 	if request == nil || request.Size == nil {
 		return ""
@@ -169,8 +171,8 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 		}
 		checked, _ := planWithWarnings(rq, subject.draft(rq.Node, false), subject.RecordedUnits)
 		warning := checked.warning
-		// planWithWarnings does not warn about missing modules, because the command line uploads modules only after its
-		// dry run.
+		// Warn about missing modules only here, after the write. planWithWarnings also serves dry runs, and the command
+		// line uploads modules only after its dry run.
 		if err := MissingModule(rq, checked.Functions); err != nil {
 			warning = joinWarnings(warning, web.AsModelError(err).Message)
 		}
@@ -189,9 +191,9 @@ func hasVolumesOrModules(p *model.Package) bool {
 		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
 }
 
-// mayHaveDefaultVolume reports whether a deployment names one cluster whose Kubernetes is accessible, and its class
-// leaves out state_spec.persistent. Most classes leave that out, so the test of the cluster saves planning on most
-// other writes.
+// mayHaveDefaultVolume reports whether a deployment may get a volume by default: it names exactly one cluster, the
+// control plane has access to that cluster's Kubernetes, and the class leaves out state_spec.persistent. Most classes
+// leave that field out, so the conditions on the cluster are what keeps most writes from needing a plan.
 func mayHaveDefaultVolume(node *web.Node, d storage.PutDeployment, p *model.Package) bool {
 	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
 	if len(d.Environments) != 1 || !class.LeavesOutPersistent() {
@@ -201,8 +203,9 @@ func mayHaveDefaultVolume(node *web.Node, d storage.PutDeployment, p *model.Pack
 	return cluster.Health.InPlace
 }
 
-// mayLackFunction reports whether a deployment lists its own functions, but not all functions that its class binds.
-// Many clients always list the functions, so testing for a missing one saves planning on most of their writes.
+// mayLackFunction reports whether a deployment lists its own functions, but omits one that its class binds. Many
+// clients always list the functions, so WarnVolumes would plan most of their writes if the mere presence of a list
+// counted.
 func mayLackFunction(d storage.PutDeployment, p *model.Package) bool {
 	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
 	return bytes.Contains(d.Document, []byte(`"functions":[{`)) && slices.ContainsFunc(class.FunctionBindings, func(b model.FunctionBinding) bool {

@@ -14,8 +14,8 @@ import (
 type Deployment struct {
 	Document model.Deployment
 	Units    []model.UnitStatus
-	// Revisions holds the revisions that the units run, and the deployment's newest revision, by number. Revisions that
-	// are no longer stored are missing.
+	// Revisions holds, by revision number, the deployment's newest revision and the revisions that its units run.
+	// Revisions that are no longer stored are missing.
 	Revisions map[uint64]model.Revision
 	// Rollout is the progress of the deployment's rollout (see RolloutOf), or nil if there is none to show.
 	Rollout *model.ResourceRollout
@@ -34,8 +34,8 @@ func OfDeployment(d Deployment, clusters ClusterLookup) model.ResourceNode {
 	if summary.Group != "" {
 		node.Detail = strings.TrimSuffix("group "+summary.Group+", "+node.Detail, ", ")
 	}
-	// Collect the clusters from both the placement and the units. A cluster that the deployment is leaving still has
-	// units, and a cluster that it is entering may have none yet.
+	// Collect the clusters from both the placement and the units. The deployment still has units in a cluster that it
+	// is leaving, and may have none yet in a cluster that it is entering.
 	units, standsFor := map[string][]model.UnitStatus{}, map[string]string{}
 	for _, place := range d.Document.PlacedOn {
 		units[place.Cluster], standsFor[place.Cluster] = nil, place.For

@@ -9,7 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// functionsOf returns the functions that a unit runs, with the overrides for its cluster.
+// functionsOf returns the functions that a unit runs, with the overrides for its cluster. If that cluster replaces one
+// of the deployment's targets, standsFor names that target. environments are the other names under which deployments
+// can target the cluster.
 func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environments []string) []model.FunctionDeploymentSpec {
 	revision, stored := d.Revisions[unit.Revision]
 	if !stored || unit.Content() == plan.UnknownContent {
@@ -22,7 +24,8 @@ func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environ
 		return named
 	}
 	wanted := revision.Deployment
-	// The planner looks for an override in this order.
+	// Look for an override in the same order as the planner does: by the cluster's name, by the target that the cluster
+	// replaces, and then by the cluster's environments.
 	names := []string{unit.Cluster, standsFor}
 	for _, target := range wanted.TargetEnvs {
 		if slices.Contains(environments, target) {
@@ -68,8 +71,9 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 }
 
 // culprit finds the part of a unit that the message why is about. It returns the part's index in the result of partsOf
-// (the functions, then the data grid, then the volume), or -1, and the message without the part's name. If the unit
-// record names no part, culprit looks for an image or a volume claim in the message.
+// (the functions, then the data grid, then the volume), or -1, and the message without the part's name. If unit.Part
+// does not identify the part, culprit searches the message for a function's image, or for the name of the unit's
+// PersistentVolumeClaim.
 func culprit(unit model.UnitStatus, why string, functions []model.FunctionDeploymentSpec) (int, string) {
 	grid, words := len(functions), strings.Fields(why)
 	quotes := func(name string) bool {

@@ -55,7 +55,8 @@ func SelectDeployments(all []model.DeploymentSummary) []string {
 // OfPackage returns the tree of a package. all holds the summaries of all its deployments, and chosen holds the
 // deployments that SelectDeployments selected.
 func OfPackage(pkg model.Package, all []model.DeploymentSummary, chosen []Deployment, clusters ClusterLookup) model.ResourceNode {
-	// A deployment can outlive its class, after a forced update of the package.
+	// Group the deployments by class, including classes that the package no longer has: a forced update of the package
+	// can remove a class that is still deployed.
 	byClass := map[string][]model.DeploymentSummary{}
 	for _, class := range pkg.Classes {
 		byClass[class.Key] = nil
@@ -79,7 +80,7 @@ func OfPackage(pkg model.Package, all []model.DeploymentSummary, chosen []Deploy
 	return sorted(marked(root))
 }
 
-// group returns the node of a package or a class. It is down only if all its deployments are.
+// group returns the tree node of a package or a class. The node is down only if all the given deployments are down.
 func group(kind model.ResourceKind, name string, deployments []model.DeploymentSummary) model.ResourceNode {
 	node := model.ResourceNode{Kind: kind, Name: name, Detail: "not deployed"}
 	counts := map[model.ResourceState]int{}

@@ -8,11 +8,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// sharedEvent returns the encoding of an event that all streams share. (Streams that send summaries share a second
-// encoding.) The first stream that needs the encoding creates it, and stores it in memo. The store's change history
-// keeps the memo while the event is among the newest, and drops it with the event. The encoding begins with the id
-// line, which a stream omits if it sends another change with the same index next (see withoutID). It does not depend on
-// a stream's filter, so streams with different filters can share it.
+// sharedEvent returns the encoding of an event that all watch streams share. (Streams that send summaries of
+// deployments share a second encoding.) The first stream that needs the encoding creates it, and stores it in memo. The
+// store's history of changes keeps the memo while the event is among the newest, and drops it with the event. The
+// encoding begins with the line "id: INDEX", which a stream omits if it sends another change with the same log index
+// next (see withoutID). The encoding does not depend on a stream's filter, so streams with different filters can share
+// it.
 //
 // Sharing is safe because nothing writes to these bytes after memo.Keep has published them: streams hold references,
 // and their connections only read. If the history drops an event while a stream is still writing it, that stream's
@@ -48,8 +49,8 @@ func appendEvent(b []byte, e storage.Event) []byte {
 	if e.Document == nil {
 		b = append(b, "null"...)
 	} else {
-		// A newline would end the data line. In a stored document it is only
-		// white space between two members.
+		// Remove the document's newlines, because a newline would end the event's data line. That is safe: in a stored
+		// document, a newline is only white space between two JSON members.
 		for line := range bytes.SplitSeq(e.Document, []byte{'\n'}) {
 			b = append(b, line...)
 		}

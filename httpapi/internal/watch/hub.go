@@ -20,8 +20,8 @@ type Hub struct {
 	mu     sync.Mutex
 	limit  int
 	closed bool
-	// streams holds every stream that has a slot, and whether it has started. A stream may never
-	// start, because its connection can fail first.
+	// streams holds every stream that has a slot, which means that it counts against limit. The value is true once the
+	// stream has started. A stream may never start, because its connection can fail first.
 	streams map[*watchStream]bool
 	byConn  map[net.Conn]*watchStream
 }
@@ -70,7 +70,7 @@ func (hub *Hub) start(w *watchStream) bool {
 	if _, reserved := hub.streams[w]; !reserved {
 		return false
 	}
-	// A closed hub still lets w start: it sends the final event and stops immediately.
+	// Let w start even if the hub is closed. The stream then sends its final event and stops immediately.
 	hub.streams[w] = true
 	return true
 }

@@ -42,7 +42,7 @@ type watchStream struct {
 	usage *web.CallerUsage
 	// allowed is used to check repeatedly that the client is still authorized to watch.
 	allowed web.Authorization
-	// index is the index up to which everything has been sent.
+	// index is the log index up to which all changes have been sent.
 	index uint64
 	out   gather
 	// batches is a reusable buffer for polling the watcher.
@@ -75,7 +75,7 @@ func (w *watchStream) serve(conn net.Conn) {
 	w.timer = time.NewTimer(time.Hour)
 	defer w.timer.Stop()
 	ctx, cancel := context.WithCancelCause(w.node.Closing)
-	// A client sends nothing after its request, so any read that returns means that it has gone.
+	// A client sends nothing after its request, so a read from the connection returns only when the client has gone.
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
@@ -209,7 +209,8 @@ func (w *watchStream) send(batches []*storage.Batch) error {
 	return w.flush()
 }
 
-// add adds an event in the stream's format. Each format is encoded once for all streams.
+// add adds event i of a batch to the next write, in the form that this client gets: whole, or as a summary. Each of the
+// two forms is encoded once for all streams. last is true for the last event that the stream sends with this log index.
 func (w *watchStream) add(batch *storage.Batch, i int, last bool) (err error) {
 	e, memo := batch.Events[i], batch.Memo(i)
 	if w.view.shortens(e) {
@@ -249,7 +250,7 @@ func (w *watchStream) appendHeartbeat() {
 	w.out.buf = append(b, "\n\n"...)
 }
 
-// flush writes the collected events, with the deadline that disconnects slow clients.
+// flush writes the collected events. It sets a write deadline, so that a client that reads too slowly is disconnected.
 func (w *watchStream) flush() error {
 	if w.out.size() == 0 {
 		return nil

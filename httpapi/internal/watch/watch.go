@@ -53,10 +53,10 @@ func (hub *Hub) Watch(rq web.Request) error {
 	return nil
 }
 
-// checkReached refuses a start index that the control plane has not reached. The client may have got the index from
-// another node before this node applied it, so the check uses the control plane's latest index. An index that is even
-// higher dates from before the state was replaced. A stream that started there would silently skip every change until
-// the log reached that index again.
+// checkReached refuses a start index (since) that the control plane's log has not reached. The client may have got the
+// index from another node before this node applied it, so the check uses the control plane's latest index. If since is
+// higher even than that, the client got it before the control plane's whole state was replaced. A stream that started
+// at such an index would silently skip every change until the log reached that index again.
 func checkReached(rq web.Request, since uint64) error {
 	if since <= rq.Node.Store.Status().AppliedIndex {
 		return nil
@@ -81,7 +81,8 @@ func watchOptions(rq web.Request) (storage.WatchOptions, error) {
 	if opts.Since, err = rq.QueryIndex("since"); err != nil {
 		return opts, err
 	}
-	// A reconnecting browser repeats the old query, but sends the newer position in this header.
+	// When a browser reconnects, it repeats its original ?since=, and sends the id of the last event that it received
+	// in the header Last-Event-ID. So the header takes precedence.
 	if last := rq.Ctx.Request.Header.Peek("Last-Event-ID"); len(last) > 0 {
 		if opts.Since, err = strconv.ParseUint(string(last), 10, 64); err != nil {
 			return opts, web.InvalidField("Last-Event-ID", "header Last-Event-ID must be a log index, not %q", web.Printable(last))
@@ -127,7 +128,7 @@ func joinKinds(kinds []storage.Kind) string {
 	return strings.Join(names, ", ")
 }
 
-// openWatch reserves a slot for a stream and opens the watcher in the store.
+// openWatch creates a stream, counts it against the hub's limit on streams, and opens its watcher in the store.
 func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
 	opts.Moves = rq.Node.IsTenant(web.CallerOf(rq.Ctx))
 	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Authorization()}
@@ -139,8 +140,8 @@ func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchV
 		return nil, err
 	}
 	if stream.allowed.Caller != nil {
-		// Also watch the access records, so that the stream wakes up and ends when the client's permission is revoked,
-		// even if nothing else changes.
+		// Also watch the stored tokens and grants, so that the stream wakes up and ends when the client's permission is
+		// revoked, even if nothing else changes.
 		if len(opts.Kinds) == 0 {
 			opts.Kinds = watchKinds
 		}

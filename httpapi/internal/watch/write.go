@@ -30,7 +30,9 @@ type gather struct {
 
 func (g *gather) size() int { return g.pieceBytes + len(g.buf) - g.sealed }
 
-// event adds an event. memo is nil if the encoding is not shared, or no longer shared.
+// event adds an event. memo caches the encoding of the event that streams share; if memo is nil, the event is encoded
+// into the stream's own buffer. The event keeps its id line only if lastOfIndex is true, which means that no event with
+// the same log index follows.
 func (g *gather) event(e storage.Event, memo *storage.Memo, lastOfIndex bool) {
 	if memo != nil {
 		b := sharedEvent(e, memo)

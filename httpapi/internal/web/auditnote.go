@@ -65,8 +65,8 @@ func (rq Request) SetAuditCluster(cluster string) {
 }
 
 // clusterInAudit returns the cluster for a request's audit record: the one that the handler set, or else the one in the
-// path. It uses ?cluster= only if no handler has run, because a handler may ignore that parameter and act on all
-// clusters.
+// path. It uses ?cluster= only for records that are written before any handler has run (audit.Intent and audit.Denied),
+// because a handler may ignore that parameter and act on all clusters.
 func clusterInAudit(rq Request, r *ServedRoute, event audit.Event) string {
 	cluster, _ := rq.Ctx.UserValue(auditedCluster{}).(string)
 	switch {
@@ -93,8 +93,8 @@ func isDryRun(rq Request, r *ServedRoute) bool {
 // AuditDocumentsKey is the key under which a request keeps the values for audit.Record.Documents.
 type AuditDocumentsKey struct{}
 
-// noteStored adds the documents that a command stores to the request's audit record. It is also called if the outcome
-// of the command is unknown.
+// noteStored adds the kinds and names of the documents that a command stores to the request's audit record. It is also
+// called if the outcome of the command is unknown.
 func (rq Request) noteStored(command storage.Command) {
 	if rq.Node.Audit != nil {
 		stored, _ := rq.Ctx.UserValue(AuditDocumentsKey{}).([]string)
@@ -180,7 +180,8 @@ func DocumentNameOf(command storage.Command) string {
 	return ""
 }
 
-// nameOfAccess returns the id of a token, the name of a project, or the content of a grant.
+// nameOfAccess returns the name of an access record for the audit log: the id of a token, the name of a project, or the
+// content of a grant.
 func nameOfAccess(r storage.AccessRecord) string {
 	if storage.IsGrantRecord(r.Key) {
 		if g, err := model.ParseGrant(r.Document); err == nil {
@@ -191,6 +192,6 @@ func nameOfAccess(r storage.AccessRecord) string {
 	return name
 }
 
-// FormatGrant formats a grant as the arguments of `oprc-pm access grant`. Once a grant is deleted,
-// its id means nothing to a reader of the audit log.
+// FormatGrant formats a grant as the arguments of `oprc-pm access grant`. The audit log shows this text instead of the
+// grant's id, which would mean nothing to a reader once the grant is deleted.
 func FormatGrant(g model.Grant) string { return string(g.Role) + " " + g.Subject() + " " + g.Project }

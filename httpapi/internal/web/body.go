@@ -24,8 +24,8 @@ const (
 // known field is refused, unless ?allow= permits it. Other unknown fields are accepted with a warning, unless
 // ?strict=true.
 //
-// If a document has values that no cluster can run, DecodeBody returns both the document and the error, so that the
-// caller can still accept it (see allowStored in package documents).
+// If a document is well-formed but has values that no cluster can run, DecodeBody returns both the document and the
+// error, so that the calling handler can still decide to accept the document (see allowStored in package documents).
 func DecodeBody[T any](rq Request, decode func([]byte, model.Format) (T, []string, error)) (T, error) {
 	var none T
 	format, err := rq.BodyFormat()
@@ -118,8 +118,8 @@ func (rq Request) WarnFunctionMistakes(m model.Manifest) {
 	rq.warnMistakes(functions.Problems())
 }
 
-// WarnUndefinedFunctions warns about functions that a deployment names but its package doesn't define. This node
-// has the package by now, because the deployment was stored or planned.
+// WarnUndefinedFunctions warns about functions that a deployment names but its package doesn't define. Call it after
+// the deployment was stored or planned: this node's local state then has the package, so a stale read is enough.
 func (rq Request) WarnUndefinedFunctions(d model.Deployment) {
 	if len(d.Functions) == 0 && len(d.EnvOverrides) == 0 {
 		return
@@ -154,8 +154,8 @@ func (rq Request) WarnIneffective(texts []string) {
 	}
 }
 
-// warningsKey holds a request's warnings in their original wording, because a header allows only
-// ASCII.
+// warningsKey is the key under which a request keeps its warnings in their original wording. The copies in the Warning
+// headers may be altered, because a header allows only ASCII.
 type warningsKey struct{}
 
 // WithWarnings adds the request's warnings to answer, which must be a JSON object, as the member "warnings". They are

@@ -51,7 +51,7 @@ func (s *CallerUsage) FinishRequest() {
 }
 
 // AcquireWaitSlot counts the request as waiting for a change. crowded is true if too many requests are waiting, on this
-// node or from this caller. leave must be called in either case.
+// node or from this caller. The function leave undoes the counting, and must be called even if crowded is true.
 func (rq Request) AcquireWaitSlot() (crowded bool, leave func()) {
 	places := rq.Node.LiveConfig.Load().MaxWaiters
 	crowded = rq.Node.Waiting.Add(1) > int64(places)

@@ -11,10 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// ClientAddr returns the client's address: the peer of the connection or, if the peer is a trusted
-// proxy, the client that it forwards for. Each proxy appends its own peer to X-Forwarded-For, so
-// the client is the last entry that is not a trusted proxy. Earlier entries are only that client's
-// claims. The zero address means a caller on a Unix socket.
+// ClientAddr returns the client's address: the peer of the connection or, if the peer is a trusted proxy, the client
+// that the proxy forwards for. Each proxy appends its own peer to X-Forwarded-For, so the client is the last entry that
+// is not a trusted proxy. Earlier entries are ignored, because the client could have forged them. The zero address
+// means a caller on a Unix socket.
 func (n *Node) ClientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	from := PeerAddr(ctx)
 	trusted := *n.TrustedProxies.Load()

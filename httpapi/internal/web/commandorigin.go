@@ -12,9 +12,10 @@ import (
 // HeaderTraceParent is the W3C trace context: VERSION-TRACE-SPAN-FLAGS.
 const HeaderTraceParent = "Traceparent"
 
-// commandOrigin returns the origin that is sent with a command: the caller, the access index at which the caller's
-// rights were checked, the request id and the trace context. Puts of packages and runtime states do not record the
-// request id, so they skip the cost of filling it in.
+// commandOrigin returns the origin that is sent with a command: the caller, the access index (the log index of the last
+// change of rights when the caller's rights were checked), the request id and the trace context. The store does not
+// record the request id for puts of packages and runtime states, so commandOrigin saves the cost of filling it in for
+// them.
 func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 	if caller := CallerOf(rq.Ctx); caller != nil {
 		from.By = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
@@ -38,9 +39,9 @@ func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 	return from
 }
 
-// reauthorize checks the caller's rights again after the access rights have changed. seen is the access index (the log
-// index of the last change of rights) of the previous check. It returns the new access index, or an error if this node
-// has not applied the change yet.
+// reauthorize checks the caller's rights again after the access rights have changed. The access index is the log index
+// of the last change of rights, and seen is its value at the previous check. reauthorize returns the new access index.
+// It fails if the caller has lost the permission, or if this node has not applied the change of rights yet.
 func (rq Request) reauthorize(ctx context.Context, seen uint64) (uint64, error) {
 	caller, err := rq.Node.Authenticator.Recheck(ctx, CallerOf(rq.Ctx))
 	if err != nil {

@@ -49,8 +49,8 @@ func CompressResponse(ctx *fasthttp.RequestCtx) {
 	r.SetBodyRaw(out.Bytes())
 }
 
-// compressStream wraps a streamed body in gzip, if the client accepts that. fasthttp could compress the body too, but
-// it would make a truncated body look complete.
+// compressStream wraps a streamed body in gzip, if the client accepts that. fasthttp's own compression is not used,
+// because it would make a truncated body look complete.
 func (rq Request) compressStream(body io.ReadCloser) io.ReadCloser {
 	if !negotiateGzip(rq.Ctx) {
 		return body

@@ -18,7 +18,7 @@ type Config struct {
 	Legacy bool
 	// StaticDir holds web pages that are served in place of the console, see httpapi/staticdir.go.
 	StaticDir string
-	// Gateway is where requests for objects are forwarded.
+	// Gateway configures the platform's gateway, to which requests for objects are forwarded.
 	Gateway config.Gateway
 	// Scripts configures how scripts are built and where modules are stored.
 	Scripts config.Scripts
@@ -37,21 +37,21 @@ type Config struct {
 	ShutdownLinger time.Duration
 	// MaxWait is the longest time that a request may wait for a change with ?wait=.
 	MaxWait time.Duration
-	// MaxWaiters is how many requests may wait with ?wait= at once. Further requests get the
-	// current state immediately. It is less than MaxInFlight, so that waiting clients cannot occupy
-	// every slot.
+	// MaxWaiters is how many requests may wait with ?wait= at once. Further requests get the current state immediately.
+	// MaxWaiters is less than MaxInFlight, the limit on all concurrent requests, so that waiting requests cannot keep
+	// all others out.
 	MaxWaiters int
 	// DefaultPageSize is how many items a list without ?limit returns; 0 means all.
 	DefaultPageSize int
 	// MaxPageSize is the largest number of items that a client gets with ?limit=.
 	MaxPageSize int
-	// ListChunkBytes is how much of a list is held in memory at once. A list
-	// that fits is a consistent view of one index; a longer one is read and sent
-	// chunk by chunk.
+	// ListChunkBytes is how much of a list is held in memory at once. A list that fits shows the state at a single log
+	// index; a longer one is read and sent chunk by chunk.
 	ListChunkBytes int
-	// WatchHeartbeat is how often an idle watch stream sends its index.
+	// WatchHeartbeat is how often an idle watch stream sends a heartbeat with the log index that it has reached.
 	WatchHeartbeat time.Duration
-	// WatchWriteTimeout closes a watch stream whose client does not read.
+	// WatchWriteTimeout is how long a write to a watch stream may take. If the client does not read within that time,
+	// the stream is closed.
 	WatchWriteTimeout time.Duration
 }
 

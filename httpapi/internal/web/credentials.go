@@ -104,7 +104,8 @@ func (rq Request) UsesCookieAuth() bool {
 	return !decides && rq.PresentedCookie() != nil
 }
 
-// dropCookie deletes the cookie of a token that is no longer valid.
+// dropCookie deletes the login cookie if it is the request's credential. It is called when the token in the cookie is
+// no longer valid.
 func (rq Request) dropCookie() {
 	if rq.UsesCookieAuth() {
 		rq.SetCookie(LoginCookie, "", 0, fasthttp.CookieSameSiteStrictMode)

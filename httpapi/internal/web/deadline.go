@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// DeadlineContext is a context with a deadline that creates its timer only when Done is called.
-// Most reads and many writes finish without waiting, and never call it.
+// DeadlineContext is a context with a deadline that creates its timer only when Done is called. Most reads and many
+// writes finish without waiting, so they never call Done and need no timer.
 type DeadlineContext struct {
 	base     context.Context
 	deadline time.Time
@@ -24,8 +24,8 @@ func newDeadlineContext(base context.Context, deadline time.Time) *DeadlineConte
 	return &DeadlineContext{base: base, deadline: deadline}
 }
 
-// Release frees the timer. If Done was never called before the release, the context expires at its
-// deadline.
+// Release frees the timer, which cancels the context. If no timer has been created yet, Release does nothing, and the
+// context still expires at its deadline.
 func (c *DeadlineContext) Release() {
 	c.mu.Lock()
 	cancel := c.cancel

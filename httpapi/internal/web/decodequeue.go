@@ -11,8 +11,8 @@ import (
 
 // Decoding a body can take several hundred times its size in memory, so semaphores limit how many bodies are decoded at
 // once (I10). Small, large and huge bodies have separate semaphores, so one size class never waits for another. A
-// request acquires its slot after the whole body has arrived, and releases it before the response is sent, so a slow
-// client holds no slot (I8).
+// request acquires its semaphore after the whole body has arrived, and releases it before the response is sent, so a
+// slow client blocks no other request (I8).
 
 const (
 	// smallBytesAtOnce and largeBytesAtOnce limit the total size of the small and of the large bodies that are decoded
@@ -43,8 +43,8 @@ func newDecodeQueues() *decodeQueues {
 	}
 }
 
-// DecodeSlot is a request's hold on a decoding semaphore, which permits it to decode its body. The zero value is a
-// released slot.
+// DecodeSlot is the share of a decoding semaphore that a request has acquired, and which permits the request to decode
+// its body. The zero value is a released slot.
 type DecodeSlot struct {
 	queues *decodeQueues
 	queue  *semaphore.Weighted
@@ -71,7 +71,8 @@ func (rq Request) AcquireDecodeSlot(format model.Format) (DecodeSlot, error) {
 	case format != model.JSON && bytes.IndexByte(body, '&') >= 0 && bytes.IndexByte(body, '*') >= 0:
 		t.queue, t.weight = queues.aliased, 1
 	}
-	// Wait on Node.Closing, so that a shutdown cancels this wait before it waits for the running requests to finish.
+	// Use Node.Closing as the context, because it is canceled as soon as a shutdown begins. The shutdown then does not
+	// have to wait for the requests that are queued here.
 	if !t.queue.TryAcquire(t.weight) && t.queue.Acquire(rq.Node.Closing, t.weight) != nil {
 		queues.largeBytes.Add(-t.largeBytes)
 		return DecodeSlot{}, model.Errorf(model.CodeUnavailable, "this node is shutting down; try again")

@@ -44,8 +44,8 @@ type ClusterReader interface {
 	Refresh(ctx context.Context, name string) (model.ClusterHealth, error)
 }
 
-// RecordReader reads records from the CRMs. Errors: invalid for a cluster that does not exist,
-// not_found, *model.ClusterFailure if a CRM did not respond.
+// RecordReader reads the records that the CRMs keep about their units. Errors: invalid for a cluster that does not
+// exist, not_found, *model.ClusterFailure if a CRM did not respond.
 type RecordReader interface {
 	// List returns the records that match q, and the clusters that did not answer.
 	List(ctx context.Context, q model.RecordQuery) (model.RecordList, error)
@@ -61,17 +61,18 @@ type RecordReader interface {
 // are missing, *model.ClusterFailure if a cluster did not respond.
 type Kubernetes interface {
 	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
-	// CheckVolume asks a unit's cluster whether the unit can get its volume. obstacle is the reason why it cannot.
-	// claim is the volume's claim, if that is already bound or restored.
+	// CheckVolume asks a unit's cluster whether the unit can get its volume. obstacle is the reason why the unit
+	// cannot. claim describes the volume's PersistentVolumeClaim, if that is already bound or restored.
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
 	// Restart replaces the pod of a data grid that keeps its objects on a volume. known is the image that
 	// PrepareRestart returned, or "".
 	Restart(ctx context.Context, unit model.UnitStatus, known string) error
 	// PrepareRestart reports what Restart would change, and starts pulling the new image if there is one.
 	PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error)
-	// UpgradeAgent takes one step of the upgrade of a site's agent.
+	// UpgradeAgent takes the next step of upgrading a site's agent to the given image, and returns the state of the
+	// upgrade.
 	UpgradeAgent(ctx context.Context, cluster, image string, dryRun bool) (model.AgentUpgrade, error)
-	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+	// ClaimsForRestore returns the PersistentVolumeClaims that a restore of a unit's objects would use.
 	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
 	// RestartFunctions starts replacing the pods of the units' functions. FunctionsRestarted reports the progress of
 	// that restart.
@@ -84,9 +85,11 @@ type Kubernetes interface {
 	// Invoke calls a method in the given data grid, at most once. After an error, the method may have run only if the
 	// error's code is unknown_outcome.
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
-	// OpenShard connects to a shard that a data grid has opened. The caller must close it.
+	// OpenShard connects to a shard (one partition of a collection of objects) that the data grid has open. The caller
+	// must close the returned Shard.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
-	// DialGuard connects to the guard of a data grid. The caller must close the connection.
+	// DialGuard connects to a data grid's guard, the sidecar that protects the writes on its volume and reads its
+	// objects for backups. The caller must close the connection.
 	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 }
 
@@ -97,8 +100,8 @@ type Deps struct {
 	Members func(ctx context.Context) ([]storage.Member, error)
 	// Admin manages the servers of the control plane. It is nil if the storage driver does not support that.
 	Admin ClusterAdmin
-	// NotReady returns why this node should get no requests although its store is ready, or "". If
-	// nil, there is never such a reason.
+	// NotReady returns why this node should get no requests although its store is ready, or "". If the field is nil,
+	// there is never such a reason.
 	NotReady func(ctx context.Context) string
 	// Snapshots creates backups. If nil, this node creates none.
 	Snapshots Snapshots
@@ -115,14 +118,15 @@ type Deps struct {
 	// Sites holds the tunnels of agents. If nil, no agent can connect.
 	Sites *hub.Hub
 	// IsClusterConfigured reports whether a cluster is listed in this node's configuration. Such a cluster is
-	// registered again if it is deleted. If nil, the configuration lists no clusters.
+	// registered again if it is deleted. If the field is nil, the configuration lists no clusters.
 	IsClusterConfigured func(cluster string) bool
 	// PlanInput builds the planner's input for a deployment and its package. It adds the same clusters, other
-	// deployments and policy that the dispatcher would use, so that a dry run matches the real plan. If nil, plans are
-	// not available.
+	// deployments and policy that the leader uses when it really places the deployment, so that a dry run matches the
+	// real plan. If the field is nil, plans are not available.
 	PlanInput func(d model.Deployment, p model.Package) plan.Input
-	// AllUpgraded returns an error that names the nodes of the previous release, so that a dry run refuses what the
-	// store would refuse. It is nil if there are no other nodes.
+	// AllUpgraded returns an error if some nodes still run the previous release of oprc-pm; the error names them. A dry
+	// run uses it to refuse the commands that the store would refuse during a rolling upgrade. The field is nil if
+	// there are no other nodes.
 	AllUpgraded func() error
 	// NewMachine creates the state machine (fsm.NewMachine) that a dry run applies to a view of the
 	// state. If nil, dry runs are not available.
@@ -136,8 +140,9 @@ type Deps struct {
 	// Modules stores WebAssembly modules. If nil, the server stores them in Config.Scripts.ArtifactDir, and does not
 	// copy them to other nodes.
 	Modules *modules.Store
-	// CheckModuleURLs returns an error while documents must not yet refer to WebAssembly modules by URLs that this node
-	// serves. If nil, such URLs are always allowed.
+	// CheckModuleURLs returns an error if it is not safe to put this node's URLs for WebAssembly modules into
+	// documents, for example because each node would give a module a different URL. If the field is nil, such URLs are
+	// always allowed.
 	CheckModuleURLs func() error
 	// Trends counts this node's requests and writes, for the statistics of the last hour. If nil, no statistics are
 	// reported.
@@ -228,7 +233,7 @@ type ClusterAdmin interface {
 type Rehearsal struct {
 	// Text is the manifest to apply. It may be empty.
 	Text []byte
-	// Lose lists the clusters that stop responding afterwards.
+	// Lose lists the clusters that stop responding in the simulation, after the manifest was applied.
 	Lose []string
 	// Force, TakeOver and Allowed have the same meaning as when the manifest is really applied.
 	Force, TakeOver bool
@@ -241,8 +246,8 @@ type Snapshots interface {
 	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backupfile.Header) error) error
 	// Restore replaces the state of the control plane.
 	Restore(ctx context.Context, file io.ReadSeeker, opts backupfile.RestoreOptions) (backupfile.Header, storage.Result, error)
-	// List returns the backups at the scheduled destinations, newest first. Run creates one there
-	// now. Errors: failed_precondition if there is no destination.
+	// List returns the backups at the configured backup destinations, newest first. Run creates a backup there now.
+	// Errors: failed_precondition if there is no destination.
 	List(ctx context.Context) ([]model.StoredBackup, error)
 	Run(ctx context.Context) ([]model.StoredBackup, error)
 	// Interval returns the time between scheduled backups, or 0 if none are scheduled.

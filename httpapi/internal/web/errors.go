@@ -18,7 +18,8 @@ import (
 // maxProblems limits the problems listed in one response.
 const maxProblems = 200
 
-// RetryAfterSeconds is sent with every 503 and 429. It is about the duration of one election.
+// RetryAfterSeconds is the value of the Retry-After header that is sent with every 503 and 429. It is about the
+// duration of one Raft election.
 const RetryAfterSeconds = "1"
 
 // InvalidField returns the error for an invalid parameter, header or field.
@@ -91,8 +92,8 @@ func (n *Node) WriteError(ctx *fasthttp.RequestCtx, requestID string, err error)
 
 // AppendError appends the JSON body of an error response.
 func AppendError(dst []byte, code int, message string, e *model.Error, cause error, requestID string) []byte {
-	// Existing command-line clients treat any error whose text contains "404" as a missing
-	// resource, so no other status may show these digits.
+	// Existing command-line clients treat any error whose text contains "404" as a missing resource. So unless the
+	// status is 404, these digits are escaped wherever they occur in the body.
 	hide := code != fasthttp.StatusNotFound
 	dst = append(dst, `{"error":`...)
 	dst = AppendJSONString(dst, message, hide)

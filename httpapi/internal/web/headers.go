@@ -48,14 +48,14 @@ var (
 	HeaderForwarded    = []byte("Forwarded")
 )
 
-// scriptsPath is the start of the path of every script request.
+// scriptsPath is the path prefix of the API's routes for scripts, which are the source code of classes.
 const scriptsPath = "/api/v1/scripts/"
 
-// ConsolePath is the URL path of the web console if other web pages are served at /.
+// ConsolePath is the URL path of the web console when the setting server.static_dir puts other web pages at /.
 const ConsolePath = "/console/"
 
-// HeaderTraceResponse returns the trace context of a request to its caller, in the format of
-// HeaderTraceParent.
+// HeaderTraceResponse is the response header that tells the caller the trace context of its request, in the W3C
+// traceparent format.
 var HeaderTraceResponse = []byte("Traceresponse")
 
 // ContentLengthUntilClose is fasthttp's special content length for a body that ends when the connection closes.

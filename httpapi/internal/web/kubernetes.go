@@ -33,7 +33,8 @@ func writeKubernetesStatus(ctx *fasthttp.RequestCtx, code int, message string) {
 	if code != fasthttp.StatusTooManyRequests { // they would try ten times before they tell of an offline site
 		ctx.Response.Header.Del(fasthttp.HeaderRetryAfter)
 	}
-	// kubectl and Helm ignore the body of an error during API discovery, but they always print Warning headers.
+	// Repeat the message in a Warning header. kubectl and Helm ignore the body of an error during API discovery, but
+	// they always print Warning headers.
 	ctx.Response.Header.Set(HeaderWarning, "299 - "+strconv.QuoteToASCII(message))
 	body, _ := json.Marshal(map[string]any{ // these values always encode
 		"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": code, "message": message,

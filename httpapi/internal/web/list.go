@@ -28,10 +28,10 @@ type Listing struct {
 // ItemSeparator stands between the items of a list.
 const ItemSeparator = ",\n"
 
-// AnswerList responds with a bare array. A list that fits in one chunk is a consistent view of one
-// index, and is sent at once. A longer list is read chunk by chunk while it is sent. Each chunk is
-// consistent and none is older than the index in the response header, so a watch from that index
-// misses nothing.
+// AnswerList responds with a JSON array of the list's items, without an enclosing object. A list that fits in one chunk
+// (Config.ListChunkBytes) shows the state at a single log index, and is sent at once. A longer list is read chunk by
+// chunk while it is sent. Each chunk is consistent and none is older than the index in the response header, so a watch
+// from that index misses nothing.
 func (rq Request) AnswerList(l Listing) error {
 	opts, err := rq.ReadOptions()
 	if err != nil {
@@ -90,8 +90,8 @@ type chunk struct {
 	overflow, more bool
 }
 
-// chunkBuffers pools the grown buffers of chunks. Without it, growing a new buffer each time is
-// most of the cost of a list.
+// chunkBuffers pools the buffers of chunks. Without the pool, growing a new buffer each time would be most of the cost
+// of a list.
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // newChunk returns an empty chunk. Release it when its body is no longer needed.
@@ -105,7 +105,7 @@ func (c *chunk) release() {
 	chunkBuffers.Put(c.pooled)
 }
 
-// reset prepares the chunk for a (repeated) scan.
+// reset empties the chunk before a scan of page p. The scan may be a repetition of an earlier one.
 func (c *chunk) reset(p page) {
 	*c = chunk{Listing: c.Listing, budget: c.budget, page: p, raw: append(c.raw[:0], '['), ends: c.ends[:0], pooled: c.pooled}
 }
@@ -169,8 +169,8 @@ func (c *chunk) body() ([]byte, error) {
 	return dst, nil
 }
 
-// listStream is the body of a list that is longer than one chunk. fasthttp reads it while writing
-// to the socket, so a slow client delays the reads and does not increase memory use.
+// listStream is the body of a list that is longer than one chunk. fasthttp reads it while writing to the socket, so a
+// slow client only delays the reading of further chunks, and does not increase memory use.
 type listStream struct {
 	node *Node
 	conn net.Conn

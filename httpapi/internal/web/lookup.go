@@ -100,15 +100,15 @@ func (rq Request) deploymentAndUnits(key, cluster string) (d model.Deployment, u
 }
 
 // AuthorizedDeployment returns the deployment named in the path and its units, if the caller has the route's permission
-// in the deployment's project. It is for requests that act on Kubernetes. Other writes have their project checked when
-// they are committed, but these requests commit nothing.
+// in the deployment's project. It is for requests that act directly on Kubernetes. For other writes the store checks
+// the project when it commits the command, but these requests commit nothing.
 func (rq Request) AuthorizedDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
 	return rq.AuthorizedDeploymentInCluster("")
 }
 
-// AuthorizedDeploymentInCluster is like AuthorizedDeployment, but returns only the units in the given cluster, so that
-// one request per site does not read the units of every site. If that cluster has no unit, or only units that are being
-// deleted, it returns all units.
+// AuthorizedDeploymentInCluster is like AuthorizedDeployment, but returns only the units in the given cluster.
+// Otherwise, if a client sent one request for each site, every request would read the units of all sites. If that
+// cluster has no unit, or only units that are being deleted, the method returns all units.
 func (rq Request) AuthorizedDeploymentInCluster(cluster string) (d model.Deployment, units []model.UnitStatus, err error) {
 	key, err := rq.PathParam("key")
 	if err != nil {

@@ -40,7 +40,8 @@ type Node struct {
 	Closing, Base      context.Context
 	BeginClosing, Stop context.CancelCauseFunc
 
-	// starting is the store if that implements starter, which means that it needs time to start. Otherwise it is nil.
+	// starting is Store as a starter, if Store implements that interface because it is not usable right after it is
+	// opened. Otherwise starting is nil.
 	starting starter
 	decoding *decodeQueues
 }

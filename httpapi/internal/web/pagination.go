@@ -11,7 +11,7 @@ import (
 
 // page is the part of a list that a client asks for.
 type page struct {
-	// from is the first name that the page may contain.
+	// from is the document name at which the page starts. Lists are sorted by name.
 	from string
 	// skip is how many items to leave out first.
 	skip int
@@ -20,7 +20,7 @@ type page struct {
 	limited bool
 }
 
-// page reads ?limit=, ?offset= and ?cursor=. The limit is capped at Config.MaxPageSize multiplied by the argument.
+// page reads ?limit=, ?offset= and ?cursor=. The limit is capped at Config.MaxPageSize multiplied by the factor others.
 func (rq Request) page(others int) (page, error) {
 	var p page
 	limit, given, err := rq.QueryCount("limit")

@@ -60,8 +60,9 @@ func (rq Request) Authorize(c *identity.Caller, r *ServedRoute) error {
 		needed, c.Principal, who, needed, shell.Quote(c.Principal), rq.projectFlag(c, r))
 }
 
-// projectFlag returns the flag --project for the grant command that an error message suggests, if a role in one project
-// is enough for the route. Without the flag the grant would apply to all projects.
+// projectFlag returns " --project NAME" for the command `oprc-pm access grant` that the error of Authorize suggests, or
+// "" if a role in one project is not enough for the route. Without the flag, the suggested grant would apply to all
+// projects.
 func (rq Request) projectFlag(c *identity.Caller, r *ServedRoute) string {
 	project := string(rq.Ctx.Request.Header.Peek(HeaderProject))
 	if project == "" && len(c.Projects) > 0 {

@@ -67,9 +67,9 @@ type Precondition struct {
 	OtherVersions []uint64
 	// MustExist is set by If-Match: *, and mustNotExist is set by If-None-Match: *.
 	MustExist, mustNotExist bool
-	// existingVersion is the version of a document that exists although the request requires that it does not. It is
-	// only used for the error message. Refusing the write is left to the store, because the store recognizes a retried
-	// request that created the document itself.
+	// existingVersion is set if the request requires that the document does not exist, but Resolve has found it. It is
+	// that document's version, and is only used for the error message. Refusing the write is left to the store, because
+	// only the store can tell whether an earlier attempt of the same request created the document.
 	existingVersion uint64
 }
 
@@ -161,7 +161,8 @@ func (p Precondition) TranslateError(err error) error {
 			Message: fmt.Sprintf("header If-None-Match: * requires that the resource does not exist, but it exists with resource version %d", p.existingVersion), Err: err,
 		}
 	}
-	// A not_found that names a field refers to some other missing object.
+	// A not_found error that lists problems in fields is about another missing object that those fields name, and not
+	// about the document being written. So it stays unchanged.
 	if p.MustExist && e.Code == model.CodeNotFound && len(e.Problems) == 0 {
 		return &model.Error{Code: model.CodeFailedPrecondition, Message: "header If-Match: * needs an existing resource: " + e.Message, Err: err}
 	}

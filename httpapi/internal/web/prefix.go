@@ -13,7 +13,8 @@ import (
 // PublicAddress is the parsed Config.PublicURL. Its fields are empty if that is not set.
 type PublicAddress struct {
 	Origin config.Origin
-	// prefix is the path in front of our own paths, without a trailing slash.
+	// prefix is the path of the public URL, without a trailing slash. Clients put it in front of every path of this
+	// server.
 	prefix string
 }
 
@@ -26,8 +27,8 @@ func newPublicAddress(setting string) PublicAddress {
 	return PublicAddress{Origin: o, prefix: strings.TrimRight(u.EscapedPath(), "/")}
 }
 
-// StripPathPrefix strips the configured prefix from a request if the proxy left it in place. It also
-// strips extra leading slashes that proxies and clients add: //readyz would be parsed as the root
+// StripPathPrefix removes the public URL's path prefix from a request, in case the proxy in front of the node has not
+// removed it. It also strips extra leading slashes that proxies and clients add: //readyz would be parsed as the root
 // of a host named readyz.
 func (n *Node) StripPathPrefix(ctx *fasthttp.RequestCtx) {
 	sent := ctx.Request.Header.RequestURI()
@@ -79,12 +80,12 @@ func (rq Request) PathPrefix() string {
 	return string(first)
 }
 
-// WasSentTo reports whether the browser sent the request to the origin o. The name that the browser
-// used is in Host, or in X-Forwarded-Host if a proxy changed Host. A page can set neither, because
-// preflights allow no forwarding headers.
+// WasSentTo reports whether the browser sent the request to the origin o. The name that the browser used is in Host, or
+// in X-Forwarded-Host if a proxy changed Host. A web page can forge neither header, because our responses to CORS
+// preflight requests allow no forwarding headers.
 //
-// If a public address is configured, only that address and numeric addresses count. Any other name
-// could have been pointed here by an attacker (DNS rebinding).
+// If a public address is configured, only that address and numeric addresses count. Any other name could have been
+// pointed here by an attacker (DNS rebinding).
 func (rq Request) WasSentTo(o config.Origin) bool {
 	public := rq.Node.PublicAddress.Origin
 	switch {

@@ -14,8 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// allowedRead wraps a read of the store, to check the caller's rights again: they may have changed since
-// authentication. It is pooled together with run, the function that it passes to the store.
+// allowedRead wraps fn, a read of the store, to check the caller's rights again: they may have changed since
+// authentication. Values are pooled. The field run holds the method value of read, which is passed to the store, so
+// that it is allocated only once for each pooled value.
 type allowedRead struct {
 	rq     Request
 	Caller *identity.Caller
@@ -29,7 +30,7 @@ var allowedReads = sync.Pool{New: func() any {
 	return a
 }}
 
-// read checks the caller's rights in the view, and then runs the actual read.
+// read checks the caller's rights as they are stored in r, a view of the store, and then calls fn.
 func (a *allowedRead) read(r storage.Reader) error {
 	now, err := a.rq.reauthorizeInView(r, a.Caller)
 	if err != nil {
@@ -116,7 +117,7 @@ func (rq Request) missing(r *ServedRoute) error {
 	return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
 }
 
-// AuthorizedWatcher is a watcher that stops when its caller loses the required right.
+// AuthorizedWatcher is a watcher that fails once the request's caller loses the permission that the route requires.
 type AuthorizedWatcher struct {
 	storage.Watcher
 	allowed Authorization

@@ -255,7 +255,8 @@ func (rq Request) View(opts storage.ReadOptions, fn func(storage.Reader) error) 
 	return info, err
 }
 
-// Query is storage.Query for a linearizable View.
+// Query calls read in a linearizable view of the store (see Request.View), and returns its result. The result must not
+// share memory with the view.
 func Query[T any](rq Request, read func(storage.Reader) (T, error)) (result T, _ error) {
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		result, err = read(r)
@@ -264,7 +265,7 @@ func Query[T any](rq Request, read func(storage.Reader) (T, error)) (result T, _
 	return result, err
 }
 
-// Read is View with the options that the query asks for.
+// Read is like View, with the read options from the request's ?consistency= and ?min_index=.
 func (rq Request) Read(fn func(storage.Reader) error) error {
 	opts, err := rq.ReadOptions()
 	if err != nil {

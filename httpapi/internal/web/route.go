@@ -27,8 +27,8 @@ const (
 	// ForTenants lets callers use the route if they have rights in only some projects. All other
 	// routes require a role for all projects, even those that would reveal nothing.
 	ForTenants Trait = 1 << iota
-	// SingleRead marks a route whose handler reads the store exactly once, and responds from that view. The caller's
-	// rights are checked in the same view, so the middleware need not look them up beforehand.
+	// SingleRead marks a route whose handler reads the store exactly once, and responds with what it has read. The
+	// caller's rights are checked as part of that read, so the middleware need not look them up beforehand.
 	SingleRead
 	// HealthCheck marks a route that is never refused because of load. It is neither traced nor
 	// audited as a read.
@@ -38,8 +38,8 @@ const (
 	AuditBackup
 	// AuditLogin marks a route, for the audit log, as one that signs a user in or out.
 	AuditLogin
-	// Relayed marks a route whose work is done by another process, such as a CRM, the gateway or the compiler. It is
-	// left out of the latency statistics of the last hour.
+	// Relayed marks a route whose work is done by another process, such as a CRM, or the platform's gateway or
+	// compiler. Its requests are left out of the latency statistics that the node keeps for the last hour.
 	Relayed
 	// TakesDryRun marks a write that changes nothing with ?dry_run=true.
 	TakesDryRun

@@ -5,8 +5,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// starter is a store that is not usable immediately after it is opened. Starting returns the reason
-// until the store is usable, and "" forever after. It must not block.
+// starter is a store that is not usable immediately after it is opened. Starting returns why the store is not usable
+// yet. Once the store is usable, Starting always returns "". It must not block.
 type starter interface{ Starting() string }
 
 // CheckStarted returns an "unavailable" error while this node's store is still starting, so that clients try another

@@ -42,7 +42,8 @@ func (rq Request) AnswerStream(body io.ReadCloser) error {
 }
 
 // Hijack lets serve answer the request after the handler has returned, and then closes the connection. fasthttp is
-// configured not to close hijacked connections itself, because the tunnel of an agent outlives its request.
+// configured not to close hijacked connections itself, because a site's agent keeps its hijacked connection open as a
+// tunnel after the request has ended.
 func Hijack(ctx *fasthttp.RequestCtx, serve func(buffered net.Conn)) {
 	ctx.HijackSetNoResponse(true)
 	ctx.Hijack(func(buffered net.Conn) {
@@ -52,7 +53,8 @@ func Hijack(ctx *fasthttp.RequestCtx, serve func(buffered net.Conn)) {
 }
 
 // FlushIfHTTP10 makes fasthttp send the response to an HTTP/1.0 request immediately, even if another request is queued
-// on the same connection. That keeps responses in order, because AnswerStream bypasses fasthttp's write buffer.
+// on the same connection; setting a write deadline has that effect. Otherwise the next response could overtake this
+// one, because AnswerStream bypasses fasthttp's write buffer.
 func (rq Request) FlushIfHTTP10() {
 	if rq.Ctx.Request.Header.IsHTTP11() {
 		return

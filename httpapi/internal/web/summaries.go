@@ -36,9 +36,9 @@ func (rq Request) QueryView(views ...string) (string, error) {
 // old). It is somewhat more than the largest page of summaries.
 const keptSummaries = 24_000
 
-// SummaryCache caches the summaries that lists and streams have returned. Building a summary
-// decodes the whole document, and a list of ten thousand changes little between readers. A summary
-// that goes unused while the cache fills twice is dropped.
+// SummaryCache caches the summaries of deployments that lists and watch streams have returned. Building a summary
+// decodes the whole document, and even among ten thousand deployments, few change between two requests for the list. A
+// summary that goes unused while the cache fills twice is dropped.
 type SummaryCache struct {
 	mu         sync.Mutex
 	young, old map[[sha256.Size]byte][]byte

@@ -15,9 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A tenant is a caller who has rights in only some projects. A tenant reads through a reader that
-// hides everything else, and a tenant's changes are limited to those projects at commit. A caller
-// who may read all projects gets the unfiltered reader. A tenant may call only the routes that are
+// A tenant is a caller who has rights in only some projects. A tenant reads through a tenantReader, which hides the
+// documents of all other projects, and the store limits a tenant's changes to the tenant's projects when it commits
+// them. A caller who may read all projects gets the unfiltered reader. A tenant may call only the routes that are
 // marked ForTenants.
 
 // AllowedInAnyProject reports whether a caller may do something in at least one project.
@@ -93,8 +93,8 @@ func aboutDocument(event []byte) bool {
 type tenantReader struct {
 	all      storage.Reader
 	projects map[string]access.Set
-	// owner is the key of the deployment that was checked last, and owned is true if it is visible. They cache the
-	// result of owns.
+	// owner is the key of the deployment that the method owns checked last, and owned is true if the tenant may see
+	// that deployment. Together they cache the last result of owns.
 	owner string
 	owned bool
 }
@@ -121,7 +121,8 @@ func (t *tenantReader) Scan(start, end []byte, fn func(key, value []byte) (bool,
 	})
 }
 
-// shows reports whether a key is visible. Any key that is not listed here is hidden.
+// shows reports whether the tenant may see a key of the store. A key whose prefix has no case in the switch below is
+// hidden.
 func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 	family, name, _ := strings.Cut(key, "/")
 	switch family + "/" {
@@ -186,8 +187,9 @@ func (t *tenantReader) showsIndexed(key string) (bool, error) {
 // HeaderProject names the project for new objects, and limits changes to that project.
 const HeaderProject = "X-Oprc-Project"
 
-// ProjectLimit returns the projects in which a command may change documents, in the format of storage.From.Projects, or
-// "" for no limit.
+// ProjectLimit returns the comma-separated list of the projects in which a command may change documents, or "" for no
+// limit. New documents go into the first project of the list; if the list begins with a comma, the command may create
+// nothing. The result is meant for storage.From.Projects.
 func (rq Request) ProjectLimit(cmd storage.Command) (string, error) {
 	switch cmd := cmd.(type) {
 	case storage.PutPackage, storage.DeletePackage, storage.PutDeployment, storage.DeleteDeployment, storage.UpdateRuntimeState, storage.PutScript, storage.Together:
@@ -227,8 +229,9 @@ func (rq Request) ProjectLimit(cmd storage.Command) (string, error) {
 	return "," + strings.Join(writable, ","), nil
 }
 
-// WrongProjectError returns the error for a change to an object in a project where the caller may change
-// nothing. Unless the caller may read the object, the error is the same as if it did not exist.
+// WrongProjectError returns the error for a command that the store refused because it changes a document in a project
+// where the request may change nothing. If the caller may not even read the document, the error says that the document
+// does not exist or, for a creation, only that its name is taken.
 func (rq Request) WrongProjectError(cmd storage.Command) error {
 	commands := []storage.Command{cmd}
 	if together, ok := cmd.(storage.Together); ok {
@@ -284,8 +287,8 @@ func (rq Request) WrongProjectError(cmd storage.Command) error {
 	return model.Errorf(model.CodeConflict, "another request changed this at the same time; nothing was changed: try again")
 }
 
-// VisibleUnits returns the set of units that a tenant may see, keyed by both our unit ids and their CRM ids. It returns
-// nil if the caller may see all units.
+// VisibleUnits returns the set of units that a tenant may see. Each unit is in the set under its own id, and also under
+// the id that its CRM uses. The set is nil if the caller may see all units.
 func (rq Request) VisibleUnits() (map[string]bool, error) {
 	if !rq.Node.IsTenant(CallerOf(rq.Ctx)) {
 		return nil, nil

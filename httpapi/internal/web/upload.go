@@ -77,8 +77,9 @@ func (u *Upload) Read(p []byte) (int, error) {
 	return n, model.Errorf(model.CodeInvalid, "the body broke off after %d bytes", u.read)
 }
 
-// Respond writes the response, and then discards the rest of a refused body. Closing a connection
-// with unread bytes would reset it, and a client that is still sending might never see the reason.
+// Respond writes the response. If the request was refused before its body was read to the end, Respond then reads and
+// discards the rest. Closing a connection with unread bytes would reset it, and a client that is still sending might
+// never see why it was refused.
 func (u *Upload) Respond(response *fasthttp.Response) {
 	response.SetConnectionClose()
 	u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
@@ -95,7 +96,7 @@ func (u *Upload) Respond(response *fasthttp.Response) {
 	}
 }
 
-// CappedDeadline returns the time pause from now, or end if that is earlier.
+// CappedDeadline returns the current time plus the duration pause, or end if that is earlier.
 func CappedDeadline(pause time.Duration, end time.Time) time.Time {
 	return time.Now().Add(min(pause, time.Until(end)))
 }

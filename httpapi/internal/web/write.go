@@ -60,7 +60,7 @@ func (rq Request) WriteOptions() (key string, pre Precondition, err error) {
 	return key, pre, err
 }
 
-// Apply commits a command, and sets the headers that report its index.
+// Apply commits a command to the store, and reports the command's log index in a response header.
 func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) {
 	if err := rq.CheckSpelling(); err != nil {
 		return storage.Result{}, err
@@ -96,8 +96,8 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 		return res, rq.WrongProjectError(cmd)
 	}
 	if err != nil {
-		// A store's error states whether the write may have happened. A bare context error does
-		// not, so assume the worst.
+		// A *model.Error from the store states whether the write may have happened. A bare context error does not, so
+		// report the outcome as unknown.
 		if _, ok := errors.AsType[*model.Error](err); !ok && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 			err = &model.Error{Code: model.CodeUnknownOutcome, Message: "the write was not confirmed in time; it may still happen", Err: err}
 		}
@@ -147,8 +147,9 @@ func CreatedOr200(o storage.Outcome) int {
 	return fasthttp.StatusOK
 }
 
-// ClusterViewTimeout is how long a read of the clusters waits for this node's in-memory view of them to reach the
-// applied index, so that the response can report that index. The wait normally takes microseconds.
+// ClusterViewTimeout limits the wait for this node's in-memory view of the clusters to catch up with a log index. A
+// read of the clusters waits for the node's applied index, so that the response can report that index. The wait
+// normally takes microseconds.
 const ClusterViewTimeout = 100 * time.Millisecond
 
 // WaitForWriteInClusterView waits briefly until this node's in-memory view of the clusters reflects the write at index.
@@ -161,13 +162,14 @@ func (n *Node) WaitForWriteInClusterView(index uint64) {
 	}
 }
 
-// MaxUpdateAttempts limits the attempts to read, change and store a document that others change
-// concurrently. The dispatcher writes a deployment about ten times in a row when it replaces a unit,
-// and each of those writes can cost an attempt.
+// MaxUpdateAttempts limits the attempts to read, change and store a document that others change concurrently. When the
+// leader replaces a unit, it writes the unit's deployment about ten times in a row, and each of those writes can make
+// one attempt fail.
 const MaxUpdateAttempts = 32
 
-// UpdateCommandID returns the id of a command that changes one version of a document. A later version gets
-// a new id, because the earlier change has already been applied or refused.
+// UpdateCommandID returns the id of a command that changes one version of a document. key is the request's
+// Idempotency-Key, and what names the change. A repeated attempt on a later version gets a new id, because the store
+// has already applied or refused the command with the earlier id.
 func UpdateCommandID(key, what string, version uint64) string {
 	return CommandID(key, what+"@"+strconv.FormatUint(version, 10))
 }
@@ -188,7 +190,8 @@ func (rq Request) countWrite(res storage.Result) {
 	}
 }
 
-// CheckLevel returns the error with which the store would refuse a command during a rolling upgrade.
+// CheckLevel returns an error if the store would refuse a command because some nodes still run the previous release,
+// which would mishandle it.
 func (n *Node) CheckLevel(cmd storage.Command) error {
 	if n.AllUpgraded == nil {
 		return nil

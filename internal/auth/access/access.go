@@ -1,6 +1,6 @@
-// Package access defines who may do what: the rights of each role, and the rights that follow from
-// a caller's grants. Rights only add up. There are no deny rules, patterns or prefixes. Anything
-// that is not in the table is refused.
+// Package access defines who may do what: the rights of each role, and the rights that follow from a caller's grants.
+// Rights only add up. There are no deny rules, patterns or prefixes. Anything that the variable roles does not allow is
+// refused.
 //
 // The package is pure: no I/O, no clock, no state. internal/auth/identity determines who the caller is.
 package access
@@ -28,7 +28,7 @@ const (
 	Metrics
 	// Backups covers scheduled backups: listing them, and running an extra one.
 	Backups
-	// State covers the whole state: saving it to a file and restoring it.
+	// State covers the whole state of the control plane: saving it to a file and restoring it.
 	State
 	// Access covers the access rights themselves.
 	Access
@@ -36,11 +36,12 @@ const (
 	Diagnostics
 	// Logs are the logs of the deployments' pods. They may contain user data.
 	Logs
-	// Objects are the objects in the deployments' data grids, also through the platform's gateway.
+	// Objects are the objects in the deployments' data grids, whether they are accessed directly or through the
+	// platform's gateway.
 	Objects
 	// Kubernetes is the whole Kubernetes API of each site that has opted in to such access.
 	Kubernetes
-	// Publications are the files of objects that go to sites.
+	// Publications are files of objects, such as a price list, that are delivered to the sites of a deployment.
 	Publications
 	resources
 )
@@ -133,8 +134,8 @@ type GlobalAccess struct {
 	Rights Set
 }
 
-// ProjectRightsOf returns the rights of a role granted in one project. An unknown role has none, and
-// neither has a role that can only be granted for all projects.
+// ProjectRightsOf returns the rights of a role granted in one project. The set is empty for an unknown role, and for a
+// role that can only be granted for all projects.
 func ProjectRightsOf(role model.Role) Set {
 	var all Set
 	for _, r := range roles {

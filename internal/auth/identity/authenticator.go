@@ -27,15 +27,16 @@ type Caller struct {
 	// looked up.
 	AccessIndex uint64
 	hash        Hash
-	// groups are the caller's groups, according to the issuer.
+	// groups are the caller's groups, according to the external identity provider (the issuer) that identified the
+	// caller.
 	groups []string
 	// owner is true for the owner of the node's data directory, who needs no grants because the owner could change the
 	// node's files anyway.
 	owner bool
 	// stored is true if the credential is a token in the control plane's store, which means that it can be revoked.
 	stored bool
-	// reverifyAt is when the issuer's token must be verified again. It is zero if the caller has
-	// no issuer.
+	// reverifyAt is when the caller's token must be verified again, if an external identity provider signed it.
+	// Otherwise it is zero.
 	reverifyAt time.Time
 	// warning says when the token expires. It is shown from the time warnsFrom on.
 	warning   string
@@ -62,9 +63,9 @@ func IsCredentialRejected(err error) bool {
 // Viewer is the part of a storage.Store that an Authenticator uses.
 type Viewer = storage.Viewer
 
-// settled is an optional interface of the store. SettledRights returns the log index of the last change of rights
-// without opening a view, or 0 while rights are being changed. A nonzero result is at least as new as the access index
-// in every open view.
+// settled is an optional interface of the store. SettledRights returns the access index (the log index of the last
+// change of rights) without opening a view of the store, or 0 while rights are being changed. A nonzero result is at
+// least as new as the access index in every open view.
 type settled interface{ SettledRights() uint64 }
 
 // maxCachedCallers limits how many verified callers are cached.
@@ -111,7 +112,7 @@ func (g *Authenticator) remember(c *Caller) {
 	if len(g.known) >= maxCachedCallers {
 		clear(g.known)
 	}
-	// An older view must not overwrite a newer result.
+	// Keep the cached caller if its rights were read from a newer state of the store than those of c.
 	if before := g.known[c.hash]; before == nil || before.AccessIndex <= c.AccessIndex {
 		g.known[c.hash] = c
 	}
@@ -233,8 +234,8 @@ func (g *Authenticator) loadRights(r storage.Reader, c Caller) (*Caller, error) 
 	return &c, nil
 }
 
-// shortName truncates a token's name to the length that is recorded with each change made with the token. A name from
-// the grants file may have any length.
+// shortName truncates a token's name to storage.MaxFrom bytes, because the name is recorded with each change that is
+// made with the token. A token that is configured in auth.grants_file may have a name of any length.
 func shortName(name string) string {
 	return strings.ToValidUTF8(name[:min(len(name), storage.MaxFrom)], "")
 }

@@ -32,7 +32,7 @@ func ExpiryWarning(t model.AccessToken) string {
 	return fmt.Sprintf("token %s (%s) expires on %s; %s", t.ID, shortName(t.Name), t.ExpiresAt.UTC().Format("2006-01-02 15:04 UTC"), step)
 }
 
-// Warning returns the ExpiryWarning of the caller's token if that expires within two weeks, and otherwise "".
+// Warning returns the ExpiryWarning of the caller's token if the token expires within two weeks, and otherwise "".
 func (c *Caller) Warning(now time.Time) string {
 	if now.Before(c.warnsFrom) {
 		return ""

@@ -50,7 +50,7 @@ func ReconcileConfigured(ctx context.Context, store Applier, term uint64, grants
 	return nil
 }
 
-// differences returns the changes that bring the managed records to the desired state.
+// differences returns the puts and deletions that make the stored records match the configured grants and tokens.
 func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessToken, now time.Time) (put storage.PutAccess, remove storage.DeleteAccess, err error) {
 	if put.Seen, err = storage.AccessIndex(r); err != nil {
 		return put, remove, err
@@ -60,8 +60,8 @@ func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessTo
 	for _, g := range grants {
 		key := storage.GrantRecord(g.ID())
 		wanted[key] = true
-		// Skip a grant that already exists. If a person created it, it stays unmanaged, so removing it from the
-		// configuration does not delete it.
+		// Skip a grant that already exists. If a person created the grant, it is not marked as managed by the
+		// configuration, so removing it from the configuration later does not delete it.
 		if present, err := r.Get([]byte(storage.AccessPrefix + key)); err != nil || present != nil {
 			if err != nil {
 				return put, remove, err
@@ -95,7 +95,7 @@ func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessTo
 	return put, remove, err
 }
 
-// unwanted returns the managed records that are no longer in the configuration.
+// unwanted returns the keys of the stored grants and tokens that came from the configuration, but are no longer in it.
 func unwanted(r storage.Reader, wanted map[string]bool) (keys []string, err error) {
 	present, err := storage.ListGrants(r)
 	if err != nil {

@@ -77,7 +77,8 @@ func ValidID(id string) bool {
 	return len(id) == idLength && !strings.ContainsFunc(id, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 }
 
-// LooksLikeToken reports whether a text is meant as a token, ours or an issuer's, even if it is mistyped.
+// LooksLikeToken reports whether a text is meant as a token, even if it is mistyped. That covers oprc-pm tokens, and
+// JWTs from an external identity provider.
 func LooksLikeToken(text string) bool { return strings.HasPrefix(text, tokenPrefix) || isSigned(text) }
 
 // IDOf returns a token's id, or an error if the text is not a well-formed token.

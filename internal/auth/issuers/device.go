@@ -15,8 +15,8 @@ import (
 const (
 	// deviceTimeout is the timeout for each request of a device sign-in.
 	deviceTimeout = 30 * time.Second
-	// The interval between polls, in seconds: the default if the issuer names none, and the maximum
-	// after failures.
+	// These are intervals, in seconds, between polls for the result of a device sign-in: the default if the identity
+	// provider (the issuer) names none, and the maximum to which failures increase it.
 	defaultPollInterval = 5
 	maxPollInterval     = 30
 )

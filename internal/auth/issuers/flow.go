@@ -37,7 +37,8 @@ type LoginAttempt struct {
 	Redirect string `json:"redirect"`
 	State    string `json:"state"`
 	Nonce    string `json:"nonce"`
-	// Verifier makes the issuer's response useless to anyone else (PKCE).
+	// Verifier is the PKCE code verifier. Without it, nobody else can redeem the authorization code in the issuer's
+	// response.
 	Verifier string `json:"verifier"`
 }
 
@@ -46,7 +47,8 @@ func NewLoginAttempt(redirect string) LoginAttempt {
 	return LoginAttempt{Redirect: redirect, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
 }
 
-// NewFlow returns the sign-in flow for a login option. It fetches the endpoints from the issuer's discovery document.
+// NewFlow returns the sign-in flow for the issuer and the OAuth client that door describes. It fetches the endpoints
+// from the issuer's discovery document.
 func NewFlow(ctx context.Context, door model.SignInIssuer, client *http.Client) (*Flow, error) {
 	a, err := fetchDiscoveryDocument(ctx, client, door.URL)
 	if err != nil {

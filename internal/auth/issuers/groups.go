@@ -55,8 +55,8 @@ func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken
 	if accessToken == "" {
 		return claims, nil
 	}
-	// The client supplies both tokens, so check that they belong together. An access token issued to another OAuth
-	// client may show different groups.
+	// The caller of our API supplies both the ID token and the access token, so check that they belong together. An
+	// access token that was issued to another OAuth client may show different groups.
 	if token.AccessTokenHash != "" && token.VerifyAccessToken(accessToken) != nil {
 		return nil, errors.New("the access token does not belong to this sign-in (at_hash)")
 	}

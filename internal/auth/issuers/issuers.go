@@ -67,7 +67,8 @@ func (s *Set) Names() []string {
 	return names
 }
 
-// Run refreshes the keys until ctx is done, so that they outlast an outage of their issuer.
+// Run refreshes the issuers' signing keys until ctx is done, so that recent keys are cached if an issuer becomes
+// unreachable.
 func (s *Set) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	for _, i := range s.byURL {
@@ -76,9 +77,8 @@ func (s *Set) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// Verify implements identity.Issuers: it returns the owner of a token that a program presents
-// directly. Any error other than identity.ErrUntrustedToken means that the token cannot be verified
-// right now.
+// Verify implements identity.Issuers: it returns the owner of a token that a program sends with its request, without
+// signing in first. Any error other than identity.ErrUntrustedToken means that the token cannot be verified right now.
 func (s *Set) Verify(ctx context.Context, token string) (identity.ExternalUser, error) {
 	i, err := s.issuerOf(token)
 	if err != nil {
@@ -117,8 +117,8 @@ func payloadOf(token string) []byte {
 	return text
 }
 
-// untrustedTokenError returns an error that describes what is wrong with a token. It may quote the token's
-// content, because the caller has the token.
+// untrustedTokenError returns an error that describes what is wrong with a token. The message may quote the token's
+// content, because it goes to the client that sent the token.
 func untrustedTokenError(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{identity.ErrUntrustedToken}, args...)...)
 }

@@ -55,7 +55,8 @@ func (k *keyFile) find(_ context.Context, id string) ([]jose.JSONWebKey, error) 
 	return matching(k.keys, id), nil
 }
 
-// findNewer implements keySet. There are no newer keys, because the file was just read.
+// findNewer implements keySet. It never has newer keys, because it is called right after find, which has just read the
+// file.
 func (*keyFile) findNewer(context.Context, string) ([]jose.JSONWebKey, error) { return nil, nil }
 
 // run implements keySet: the file is read when it is needed.

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// keysInterval is how often keys are fetched, so that a withdrawn key stops working.
+	// keysInterval is how often an issuer's keys are fetched, so that a key that the issuer has withdrawn stops
+	// working.
 	keysInterval = 10 * time.Minute
 	// minFetchInterval is the minimum time between fetches on demand. Anyone can trigger such a fetch by sending a
 	// token with an unknown key id.
@@ -29,8 +30,8 @@ type keySet interface {
 	// find returns the keys that match an id, or all keys if id is empty. It returns an error if
 	// the keys are not known.
 	find(ctx context.Context, id string) ([]jose.JSONWebKey, error)
-	// findNewer is like find, but fetches the keys again first. Use it when no key from find fits:
-	// not every issuer gives a new key a new id, or any id.
+	// findNewer is like find, but fetches the keys again first. Use it when no key from find verifies a token's
+	// signature: not every issuer gives a new key a new id, or any id.
 	findNewer(ctx context.Context, id string) ([]jose.JSONWebKey, error)
 	// run refreshes the keys until ctx is done.
 	run(ctx context.Context)

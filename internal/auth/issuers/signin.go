@@ -67,7 +67,8 @@ func (s *Set) SignIn(ctx context.Context, tokens Tokens) (SignedInUser, error) {
 	}
 	person := SignedInUser{ExternalUser: known}
 	if i.cfg.GroupsClaim != "" && !has(token.claims, i.cfg.GroupsClaim) {
-		// The user's own roles apply without groups, so the sign-in continues.
+		// If the groups cannot be found, the sign-in continues with a warning, because the roles that were granted to
+		// the user directly still apply.
 		if person.Groups, err = i.groupsFromUserInfo(ctx, token, tokens.Access); err != nil {
 			person.GroupsWarning = fmt.Sprintf("%s did not name your groups, so their roles don't apply: %v", i.name, err)
 		}
@@ -75,7 +76,8 @@ func (s *Set) SignIn(ctx context.Context, tokens Tokens) (SignedInUser, error) {
 	return person, nil
 }
 
-// Flow returns the sign-in flow for the named issuer, with the nodes' client id.
+// Flow returns the sign-in flow for the named issuer. It uses the OAuth client of the nodes (client_id), not that of
+// the command line (cli_client_id).
 func (s *Set) Flow(ctx context.Context, name string) (*Flow, error) {
 	for _, i := range s.byURL {
 		if i.name != name || i.cfg.ClientID == "" {

@@ -40,7 +40,8 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 		return nil, err
 	}
 	defer done()
-	// Set the mode on the descriptor first, so that nobody can connect before it applies.
+	// Set the mode on the socket's descriptor before it is bound, so that no other user can connect before the Chmod
+	// below.
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), mode) })
 	}}

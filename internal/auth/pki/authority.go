@@ -138,7 +138,8 @@ func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Ti
 	return certificate(template, a.Cert, earlier.PublicKey, a.key)
 }
 
-// IsOwnCertificate reports whether a certificate is the authority's own, current or earlier.
+// IsOwnCertificate reports whether a certificate is the authority's own: the current one, or one from before a renewal.
+// Both have the authority's public key.
 func (a *Authority) IsOwnCertificate(cert *x509.Certificate) bool {
 	return bytes.Equal(cert.RawSubjectPublicKeyInfo, a.Cert.RawSubjectPublicKeyInfo)
 }
@@ -218,5 +219,5 @@ func UseOf(cert *x509.Certificate) (Use, bool) {
 	return "", false
 }
 
-// day formats a distant time as a date.
+// day formats a time as a date in UTC, without the time of day.
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }

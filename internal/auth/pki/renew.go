@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// Renew replaces the certificates in a file, or in all files of a folder, with new ones for the
-// same keys. It keeps the keys so that a certificate file and its key file always match, whenever a
-// node reloads them. hosts, if any, are the new hosts of the API certificate.
+// Renew replaces the certificates at path, which is a file or a folder of files, with new ones for the same keys. It
+// keeps the keys so that a certificate file and its key file always match, whenever a node reloads them. hosts, if any,
+// are the new hosts of the API certificate.
 func (f Folder) Renew(path string, hosts []string, life time.Duration) (renewed []string, err error) {
 	for _, host := range hosts {
 		if err := CheckHost(host); err != nil {
@@ -75,8 +75,9 @@ func (f Folder) renewFile(file string, hosts []string, life time.Duration) (bool
 	return false, fmt.Errorf("none of the authorities in %s has signed the certificate of %q", f.Path, certs[0].Subject.CommonName)
 }
 
-// renewAuthority handles a file that holds an authority's own certificate. The original, next to the authority's key,
-// is renewed. Any other such file is a copy, and is only updated from the original.
+// renewAuthority handles a file that holds an authority's own certificate. If the file is the original, which is stored
+// next to the authority's key, the certificate is renewed. Any other such file is a copy, and is only overwritten with
+// the original. The result reports whether the file was written.
 func (f Folder) renewAuthority(authority *Authority, use Use, file string, data []byte) (bool, error) {
 	own := f.file(AuthorityCertFile(use))
 	if filepath.Clean(file) == own {

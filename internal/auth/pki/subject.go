@@ -9,7 +9,7 @@ import (
 
 // Subject describes the holder of a certificate.
 type Subject struct {
-	// Name is a readable name. For a client, it is also its identity.
+	// Name is the certificate's common name. For a client, it is also the name by which the nodes identify that client.
 	Name string
 	Use  Use
 	// Cluster is the control plane that the node belongs to.
@@ -31,8 +31,8 @@ func (s Subject) into(template *x509.Certificate) {
 	}
 }
 
-// hostsInto adds the hosts to the template, and also the local machine, from which a node is
-// administered.
+// hostsInto sets the template's DNS names and IP addresses to s.Hosts plus localhost and the loopback addresses. These
+// are added because a node is administered from its own machine.
 func (s Subject) hostsInto(template *x509.Certificate) {
 	template.DNSNames, template.IPAddresses = nil, nil
 	seen := map[string]bool{}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// File names in Kubernetes mounts, as cert-manager names them.
+// These are the file names in a mounted Kubernetes TLS Secret, the same as cert-manager uses.
 const (
 	mountedCert, mountedKey, mountedCA = "tls.crt", "tls.key", "ca.crt"
 )
@@ -15,8 +15,8 @@ const (
 // KubernetesSecrets holds the certificates and keys that the nodes of a control plane in Kubernetes share. Each field
 // maps file names to contents.
 type KubernetesSecrets struct {
-	// Authorities holds the certificate authorities with their private keys. Only the component that fills the other
-	// fields needs them.
+	// Authorities holds the certificate authorities with their private keys. Only the program that calls Ensure needs
+	// them; the nodes do not.
 	Authorities map[string]string
 	// Nodes and API each hold a certificate, its key and its authority's certificate. Gossip holds
 	// the gossip keys.

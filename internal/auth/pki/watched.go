@@ -32,8 +32,8 @@ type ExpiryMonitor struct {
 	ending atomic.Pointer[x509.Certificate]
 }
 
-// checkExpiry rereads the files, and stores in ending whichever expires first: the certificate, or the longest-lived of
-// the authorities.
+// checkExpiry rereads the files, and stores in the field ending whichever expires first: the certificate in use, or the
+// longest-lived of the trusted authorities' certificates.
 func (w *ExpiryMonitor) checkExpiry() {
 	state, err := w.Files.State()
 	if err != nil {

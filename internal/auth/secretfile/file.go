@@ -15,9 +15,9 @@ import (
 // maxBytes limits the size of a secret file. The largest reasonable file is a bundle of CA certificates.
 const maxBytes = 4 << 20
 
-// File provides the current content of a file. It rereads the file when its size, modification time
-// or identity changes, so a replaced file is noticed even within the clock's resolution. It is safe
-// for concurrent use, and holds no lock while it reads.
+// File provides the current content of a file. It rereads the file when its size, modification time or inode changes,
+// so a replaced file is noticed even if its modification time is the same. A File is safe for concurrent use, and holds
+// no lock while it reads.
 type File struct {
 	path  string
 	known atomic.Pointer[Content]

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// PEM normalizes certificates and keys, however they were saved, so that the libraries can read
-// them. The libraries skip a block that does not start a line: the first block after a byte order
-// mark, the second of two files joined without a line break, or an indented block. A skipped
-// authority would not be trusted. A certificate in DER, as Windows exports it, is converted to PEM.
+// PEM normalizes certificates and keys, however they were saved, so that Go's crypto packages can read them. Those
+// packages skip a PEM block that does not start a line: the first block after a byte order mark, the second of two
+// files joined without a line break, or an indented block. A skipped certificate authority would not be trusted. A
+// certificate in DER, as Windows exports it, is converted to PEM.
 func PEM(data []byte) []byte {
 	if certificate, err := x509.ParseCertificate(data); err == nil {
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})

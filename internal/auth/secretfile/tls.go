@@ -30,8 +30,8 @@ type TLSConfig struct {
 	// OptionalCAFile, OptionalCertFile and OptionalKeyFile need not exist. They are used if CAFile, CertFile and
 	// KeyFile are not set.
 	OptionalCAFile, OptionalCertFile, OptionalKeyFile string
-	// CAPEM is used if no file provides authorities. Without either, the system's authorities are
-	// used.
+	// CAPEM holds trusted authorities in PEM. It is used if no file provides authorities. If CAPEM is empty too, the
+	// system's authorities are used.
 	CAPEM string
 	// RequireClientCert makes it an error if there is no certificate to present.
 	RequireClientCert bool
@@ -114,7 +114,8 @@ func (t *TLS) Server() *tls.Config {
 		c.NextProtos = []string{"http/1.1"}
 		if c.RootCAs != nil {
 			c.ClientCAs, c.ClientAuth = c.RootCAs, tls.VerifyClientCertIfGiven
-			// A resumed session would outlive the authority under which it was established.
+			// Disable session resumption. A resumed session would keep a client authenticated after the authority of
+			// its certificate has been removed from the file.
 			c.SessionTicketsDisabled = true
 		}
 		return c, nil

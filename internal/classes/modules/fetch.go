@@ -12,10 +12,12 @@ import (
 )
 
 const (
-	// failedLookupDelay is how long a failed lookup keeps its semaphore slot. Together with the number of slots, it
-	// limits how often requests for unknown ids reach the other nodes.
+	// A lookup asks the other nodes for a module, and holds a slot of a semaphore meanwhile. failedLookupDelay is how
+	// much longer a failed lookup keeps its slot. Together with the number of slots, the delay limits how often
+	// requests for unknown module ids reach the other nodes.
 	failedLookupDelay = 100 * time.Millisecond
-	// sharedSlotTimeout is how long a request waits for a slot of a semaphore that any client's requests can fill.
+	// sharedSlotTimeout is how long a request waits for a slot of the semaphores otherLookups and relays. It is short
+	// because any client can fill these semaphores with requests.
 	sharedSlotTimeout = 250 * time.Millisecond
 )
 
@@ -46,9 +48,9 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 	return file, size, nil
 }
 
-// CheckAvailable checks that each of the URLs that point to this control plane refers to a module that some node can
-// supply. It returns an error for the first that does not. A data grid that started with such a module would not
-// answer.
+// CheckAvailable checks that some node can supply the module behind each URL, and returns an error for the first module
+// that no node can supply. It skips URLs that do not point to this control plane. A data grid that was started with an
+// unavailable module would not respond.
 func (s *Store) CheckAvailable(ctx context.Context, urls []string) error {
 	for _, url := range slices.Compact(slices.Sorted(slices.Values(urls))) {
 		id, own := IDUnderBaseURL(s.cfg.BaseURL, url)
@@ -104,8 +106,8 @@ func (s *Store) fetch(ctx context.Context, id string, lack error) error {
 	return err
 }
 
-// watchedReader records the error of its reader, so that a failure of the sending node can be told from a failure of
-// the local disk.
+// watchedReader records the error of its reader, so that a failure of the sending node can be distinguished from a
+// failure of the local disk.
 type watchedReader struct {
 	io.Reader
 	err error

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// subfolder and extension match the platform's legacy package manager.
+	// subfolder and extension are the directory name and the file extension for modules. They are the same as in the
+	// platform's legacy package manager.
 	subfolder = "wasm-modules"
 	extension = ".wasm"
 	// unfinished is the name prefix of a file that is still being written.
@@ -154,8 +155,8 @@ func (f Folder) touch(id string) {
 	_ = os.Chtimes(f.path(id), time.Time{}, time.Now()) // at worst it is pruned and uploaded again
 }
 
-// tidy removes the unfinished files that a crash left behind. It spares recent ones, which may
-// still be written, even by another process.
+// tidy removes the unfinished files that a crash left behind. It keeps those that were modified within the last hour,
+// because this process or another may still be writing them.
 func (f Folder) tidy() {
 	entries, _ := os.ReadDir(f.dir) // the next call tries again
 	for _, entry := range entries {

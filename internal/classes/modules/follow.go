@@ -12,15 +12,17 @@ import (
 
 const (
 	// scanInterval is how often all documents are scanned for references to modules. Between scans, only changed
-	// packages and deployments are read, so the cost of a write does not grow with the fleet. Scripts and revisions can
-	// wait for the next scan: a majority of the nodes already has their modules, or a package referred to them before.
+	// packages and deployments are read, so the cost of a write does not grow with the number of documents. New
+	// references in scripts and revisions can wait for the next scan: their modules are already on a majority of the
+	// nodes, or were found earlier through a package.
 	scanInterval = 10 * time.Minute
-	// checkInterval is how often the hash of a module that nobody reads is verified.
+	// checkInterval is how often the local copy of a referenced module is checked against its hash, even if nobody
+	// reads it.
 	checkInterval = 24 * time.Hour
 	// retryMin and retryMax bound the pause before a missing module is asked for again.
 	retryMin, retryMax = time.Second, time.Minute
-	// rescanDelay is how soon a change triggers a full scan while a module is missing. The scan may show that the
-	// module is no longer needed.
+	// rescanDelay applies while this node lacks a needed module. It is the time from a change of a package or
+	// deployment to the next full scan, which may show that the module is no longer needed.
 	rescanDelay = 10 * time.Second
 )
 
@@ -31,8 +33,8 @@ func (s *Store) Run(ctx context.Context, store storage.Store) {
 	fetching.Go(func() { s.runFetches(ctx) })
 	for {
 		s.cfg.Folder.tidy()
-		// Restoring a backup or installing a Raft snapshot also ends the watch. The next scan then finds the new
-		// documents.
+		// follow returns when the next scan is due, and also when a backup is restored or a Raft snapshot is installed,
+		// because that ends its watch. The next scan then finds the new documents.
 		err := s.follow(ctx, store)
 		s.deps.Logger.Debug("the documents are scanned for modules again", "cause", err)
 		if !wait.For(ctx, retryMin) {
@@ -75,7 +77,8 @@ func (s *Store) follow(ctx context.Context, store storage.Store) error {
 	}
 }
 
-// MissingIDs returns the sorted ids of the needed modules that this node lacks; see References.Needed. It does no I/O.
+// MissingIDs returns the sorted ids of the needed modules that this node lacks. A module is needed if a data grid may
+// be unable to restart without it; see References.Needed. MissingIDs does no I/O.
 func (s *Store) MissingIDs() (ids []string) {
 	n := &s.named
 	n.mu.Lock()
@@ -188,8 +191,9 @@ func (n *referencedSet) add(id string, needed bool) {
 	}
 }
 
-// check makes a referenced module due for a check now, unless one is already scheduled within retryMax. Without that
-// exception, two nodes with damaged copies would keep triggering each other's checks.
+// check makes a referenced module due for a check now, unless a check is already scheduled within retryMax. It is
+// called when a request for the module finds no intact copy. Without the exception, two nodes with damaged copies would
+// keep triggering each other's checks by asking each other for the module.
 func (n *referencedSet) check(id string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -48,9 +48,10 @@ type Peer struct {
 	Name string
 	// Voter is true if the node counts towards a majority.
 	Voter bool
-	// Dial connects to the node's Store.Serve. It is nil over etcd, where nodes have no port for each other.
+	// Dial connects to the node's Store.Serve. It is nil if the control plane stores its state in etcd, because the
+	// nodes then have no node-to-node port.
 	Dial func(ctx context.Context) (net.Conn, error)
-	// Download replaces Dial for such a node. It returns ErrMissing if the node lacks the module.
+	// Download fetches a module from the node if Dial is nil. It returns ErrMissing if the node lacks the module.
 	Download func(ctx context.Context, id string) (module io.ReadCloser, size int64, err error)
 }
 
@@ -62,7 +63,8 @@ func (p Peer) named(err error) error {
 	return fmt.Errorf("%s: %w", p.Name, err)
 }
 
-// call sends a request and reads the first answer. The link closes when ctx is done.
+// call connects to the node, sends a request and reads the first answer. It returns the open connection, which is
+// closed when ctx is done.
 func (p Peer) call(ctx context.Context, request message) (*link, message, error) {
 	if p.Dial == nil {
 		return nil, message{}, errors.New("it has no port for other nodes")
@@ -154,7 +156,8 @@ func (s *Store) answer(l *link, request message) error {
 		}
 		return l.fail(err)
 	}
-	// The first read asks the other node to send the module. It happens only after disk space has been reserved.
+	// quota.put reserves disk space before it starts to read. Its first read is from the invitation, so the other node
+	// is asked to send the module only after the reservation has succeeded.
 	if _, err := s.quota.put(request.ID, request.Size, io.MultiReader(invitation{l}, io.LimitReader(l, request.Size))); err != nil {
 		return l.fail(err)
 	}

@@ -15,8 +15,8 @@ import (
 // asked for its status. A client uploads a module before it stores the document that refers to it.
 const PruneAge = 24 * time.Hour
 
-// Prune removes this node's modules that no document refers to and that are older than PruneAge. names must come from a
-// linearizable read.
+// Prune removes this node's modules that no document refers to and that are older than PruneAge. The argument names
+// lists the referenced modules, and must come from a linearizable read.
 func (s *Store) Prune(names References, dryRun bool) (model.PrunedModules, error) {
 	pruned := model.PrunedModules{Modules: []string{}}
 	sizes, err := s.cfg.Folder.Sizes()

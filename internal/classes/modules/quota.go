@@ -17,7 +17,8 @@ const reservationStep = 256 << 10
 type diskQuota struct {
 	folder Folder
 	limit  int64
-	// spare is Deps.SpareBytes; nil means that free disk space sets no limit.
+	// spare returns how much of the free space on a directory's disk the node does not need for itself. If the field is
+	// nil, free disk space sets no limit.
 	spare func(dir string) (int64, error)
 
 	// mu guards reserved. It is held while the folder is measured, so that two modules never reserve the same space.

@@ -25,8 +25,8 @@ var (
 // References collects the modules that stored documents refer to. The zero value is ready for use.
 type References struct {
 	named map[string]bool
-	// current marks the module URLs that occur in packages and deployments. good holds, for each deployment, the module
-	// URLs in its last good revision.
+	// current is true for the module URLs that occur in packages and deployments. good holds, for each deployment, the
+	// module URLs in its last good revision, which is the newest revision that has run in all its clusters.
 	current map[string]bool
 	good    map[string][]string
 }
@@ -73,8 +73,9 @@ func (n *References) Add(key, document []byte) {
 // All returns the sorted ids of all referenced modules.
 func (n *References) All() []string { return slices.Sorted(maps.Keys(n.named)) }
 
-// Needed returns the sorted ids of the modules under the base URL that a package, a deployment or a deployment's last
-// good revision refers to. If one of them is missing, a data grid may be unable to restart.
+// Needed returns the sorted ids of the modules that a package, a deployment or a deployment's last good revision refers
+// to. Only URLs that begin with base, the URL under which this control plane serves modules, count. If one of these
+// modules is missing, a data grid may be unable to restart.
 func (n *References) Needed(base string) []string {
 	urls := slices.Concat(slices.Collect(maps.Values(n.good))...)
 	for url, current := range n.current {
@@ -92,13 +93,14 @@ func (n *References) Needed(base string) []string {
 	return slices.Compact(ids)
 }
 
-// IDUnderBaseURL returns the module id that a URL ends in, and whether it is such a URL and begins with base.
+// IDUnderBaseURL returns the module id at the end of url. ok is true only if url ends in a module id and begins with
+// base.
 func IDUnderBaseURL(base, url string) (id string, ok bool) {
 	id, ok = IDFromURL(url)
 	return id, ok && base != "" && strings.HasPrefix(url, strings.TrimRight(base, "/")+"/")
 }
 
-// URLsIn returns the module URLs in a JSON document that end in an id.
+// URLsIn returns the values of wasm_module_url in a JSON document. It skips URLs that do not end in a module id.
 func URLsIn(document []byte) (urls []string) {
 	if !bytes.Contains(document, []byte("wasm_module_url")) { // every node searches every write, and the regular expression is slow
 		return nil

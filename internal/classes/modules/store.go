@@ -47,8 +47,10 @@ type Store struct {
 	quota   diskQuota
 	named   referencedSet
 	fetches singleflight.Group
-	// These semaphores limit concurrent calls to other nodes, because the calls use the same port as Raft. Any client
-	// may ask for any id, so lookups of ids that no document refers to have a separate semaphore, otherLookups.
+	// These semaphores limit concurrent calls to other nodes, because the calls use the same port as Raft. copies is
+	// for bringing a module to a majority, namedLookups for fetching modules that a stored document refers to, and
+	// relays for streaming another node's copy to a client. Any client may ask for any id, so fetches of modules that
+	// no document refers to have a separate semaphore, otherLookups.
 	copies, namedLookups, otherLookups, relays slots
 }
 
@@ -161,9 +163,10 @@ func (s *Store) MajorityHas(ctx context.Context, id string) bool {
 // cannot conclude that a module does not exist.
 var errNoVoter = errors.New("this node knows no voter yet")
 
-// majority calls all other voters in parallel, until a majority of the voters has the module or can no longer be
-// reached. voter says whether this node is a voter, and here whether it has the module. majority does not wait for
-// slower voters: they fetch the module once a document refers to it.
+// majority runs call for all other voters in parallel; a successful call means that the voter has the module. It stops
+// as soon as a majority of the voters has the module, or too many calls have failed for that; lacking is true in the
+// second case. voter says whether this node is a voter, and here whether this node has the module. The calls to slower
+// voters are canceled: those voters fetch the module once a document refers to it.
 func (s *Store) majority(ctx context.Context, peers []Peer, voter, here bool, call func(context.Context, Peer) error) (lacking bool, failures []error) {
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Voter })
 	voters, holders := len(peers), 0

@@ -24,11 +24,12 @@ type ApplyOptions struct {
 // ApplyResult is the server's response to a batch of documents and deletions.
 type ApplyResult struct {
 	Items []ItemResult `json:"things"`
-	// Problems are warnings. KeptHolds has a message for each pause, cordon or drain that stays in effect after the
-	// batch.
+	// Problems are warnings. KeptHolds has a message for each pause of a rollout, and each cordon or drain of a
+	// cluster, that stays in effect after the batch.
 	Problems  []model.Problem `json:"problems"`
 	KeptHolds []string        `json:"kept"`
-	// Usage is the resource usage of each project. Pass it on to the next batch, in manifest.PriorBatches.
+	// Usage is the resource usage of each project. If documents are sent in several batches, pass it on to the next
+	// batch, in manifest.PriorBatches.
 	Usage map[string]model.ProjectUsage `json:"usage"`
 	// Index is the log index of the last write, or of the state that was read.
 	Index uint64 `json:"-"`
@@ -47,12 +48,12 @@ type ItemResult struct {
 	Effects    model.ClusterEffects `json:"effects"`
 	// Plan is a deployment's plan, in as much detail as the batch asked for.
 	Plan *model.Plan `json:"plan"`
-	// OtherDeployments are, for a package, its stored deployments that are not in the batch. Omitted counts the
-	// deployments that were not planned.
+	// OtherDeployments is set for a package. It lists the package's stored deployments that are not in the batch.
+	// Omitted counts those for which the server computed no plan.
 	OtherDeployments []AffectedDeployment `json:"others"`
 	Omitted          int                  `json:"omitted"`
-	// UnpinnedRevision is set if a rollback has pinned the deployment to a revision, and this write removes the pin. It
-	// is that revision.
+	// UnpinnedRevision is the revision to which an earlier rollback has pinned the deployment, if this write removes
+	// that pin. Otherwise it is 0.
 	UnpinnedRevision uint64 `json:"ends_rollback"`
 	// OwnerPackage is set if a deployment was not deleted because it belongs to another package. It names that package.
 	OwnerPackage string `json:"owner"`
@@ -66,7 +67,8 @@ func (t *ItemResult) IsChange() bool {
 	return t.Outcome != "unchanged" && t.Outcome != manifest.DeletionNotFound && t.Outcome != manifest.DeletionSkippedOtherPackage
 }
 
-// AffectedDeployment is a stored deployment whose package the batch writes. Its Action is empty if it was not planned.
+// AffectedDeployment is a stored deployment that is affected because the batch writes its package. Plan.Action is empty
+// if the server computed no plan for the deployment.
 type AffectedDeployment struct {
 	model.Plan
 	Generation uint64 `json:"generation"`

@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// OneOfEachGroup returns the first plan of each group.
+// OneOfEachGroup returns one plan, the first, for each group of deployments that share a rollout. It leaves out the
+// plans of deployments that are in no group.
 func OneOfEachGroup(all []model.Plan) (first []model.Plan) {
 	for _, d := range all {
 		if d.Group != nil && !slices.ContainsFunc(first, func(other model.Plan) bool { return d.Group.Is(other.Group) }) {

@@ -17,8 +17,8 @@ import (
 // slowest is how many tests the report names as the slowest.
 const slowest = 10
 
-// repeated is how many of a failed test's own last log lines the summary repeats. Logs are long, and a CI may keep only
-// their end.
+// repeated is how many log lines of each failed test are printed again in the final summary. They are the last lines
+// that the test itself has logged. The full log is long, and a CI system may keep only its end.
 const repeated = 3
 
 var ownLine = regexp.MustCompile(`(?m)^ +\w+_test\.go:\d+: .*\n`)
@@ -29,7 +29,7 @@ const crashLines = 20
 
 var crashStart = regexp.MustCompile(`^(panic|fatal error): `)
 
-// quietLimit is how long the report stays silent before it says what it is waiting for.
+// quietLimit is how long the report may print nothing before it prints a progress line that says what is running.
 const quietLimit = 20 * time.Second
 
 // A testEvent is one line of go test -json (go doc test2json).
@@ -43,15 +43,15 @@ type testEvent struct {
 	Output     string
 }
 
-// A testReport collects the events of one run. Tests and subtests count alike.
+// A testReport collects the events of one run of go test. Tests and subtests count alike.
 type testReport struct {
 	// mu guards all fields while events are read.
 	mu  sync.Mutex
 	out io.Writer
 	// quiet fires when no line was printed for quietLimit.
 	quiet *time.Timer
-	// output holds the output of each test, or of its package under an empty name. It is dropped as
-	// soon as the test passes.
+	// output holds the output of each test. A package's own output is stored under an empty test name. A test's output
+	// is dropped as soon as the test passes.
 	output  map[testID]*strings.Builder
 	running map[testID]bool
 	// paused marks the parallel tests that are waiting for their turn. unrun counts, by package,
@@ -62,8 +62,8 @@ type testReport struct {
 	passed  []testResult
 	failed  []testID
 	skipped []testID
-	// lastLines holds the last log lines of each failed test. It leaves out the logs of the nodes that the test
-	// started.
+	// lastLines holds the last lines that each failed test has logged from a _test.go file. That leaves out the logs of
+	// any servers that the test started.
 	lastLines map[testID][]string
 	// crashes holds, by package, the first lines of a panic or of a fatal error of the runtime.
 	crashes map[string][]string

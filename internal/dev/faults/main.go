@@ -75,8 +75,8 @@ func parse(args []string) (o options, err error) {
 	flags.StringVar(&o.keep, "keep", "", "an empty folder for logs and data; default: a temporary one, which stays when something was found")
 	flags.BoolVar(&o.list, "list", false, "only list the kinds of faults, and those that can be planted")
 	flags.BoolVar(&o.verbose, "v", false, "print each fault")
-	// The remaining flags are for the copy of this command that runs in isolated namespaces, where it cannot build
-	// programs.
+	// The remaining flags are internal. This command starts itself again in isolated Linux namespaces, where it cannot
+	// build programs, so it builds them first and passes the results in these flags.
 	flags.StringVar(&o.program, "program", "", "a program that was built for this before")
 	flags.StringVar(&o.failpoints, "failpoints", "", "its failpoints, with commas")
 	flags.StringVar(&o.earlier, "earlier", "", "the program of that release")
@@ -147,7 +147,7 @@ func run(args []string, out io.Writer) (code int, err error) {
 	return 0, nil
 }
 
-// foundCode is the exit code when a guarantee was violated.
+// foundCode is the exit code when the test has found that the control plane violates one of its guarantees.
 const foundCode = 3
 
 // list prints the available faults.

@@ -22,8 +22,8 @@ func (c *Cluster) cleanup() {
 	c.logs.stop()
 }
 
-// checkAgreement asserts that equal index means equal digest (I4), and that the nodes reach the
-// same index when a majority is up.
+// checkAgreement asserts that nodes at the same applied index have the same digest of their state (invariant I4 in
+// docs/architecture.md), and that all nodes reach the same index when a majority is up.
 func (c *Cluster) checkAgreement() {
 	up := c.Up()
 	if len(up) == 0 {

@@ -18,9 +18,9 @@ type fabric struct {
 	// gossips maps gossip addresses to nodes; mute holds the nodes whose gossip is cut off.
 	gossips map[string]int
 	mute    map[int]bool
-	// vacant holds the gossip addresses of the nodes that are down, to which gossip is blocked. The other nodes keep
-	// trying these addresses, and the kernel may give such a port to a node of another test, whose cluster would then
-	// learn of our members.
+	// vacant holds the gossip addresses of the nodes that are down. Gossip to these addresses is blocked, because the
+	// other nodes keep trying them, and the kernel may give such a port to a node of another test. That test's cluster
+	// would then learn of this cluster's members.
 	vacant map[string]bool
 }
 
@@ -181,8 +181,8 @@ func (c *fabricConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Partition cuts the given nodes off from the others; among themselves they stay connected. Gossip
-// is not cut, because it is only a hint.
+// Partition cuts the given nodes off from the others; among themselves they stay connected. Gossip is not cut, because
+// nodes treat what they learn from it only as a hint.
 func (c *Cluster) Partition(ids ...int) { c.fabric.partition(ids) }
 
 // BlockGossip cuts off the gossip of the given nodes. Without arguments, it restores all gossip.

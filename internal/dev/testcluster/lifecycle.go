@@ -21,14 +21,14 @@ func (c *Cluster) Start(i int) *cluster.Node {
 	return c.start(i, cfg)
 }
 
-// StartAlone starts node i, which is down, without seeds.
+// StartAlone starts node i, which is down, without giving it the addresses of the running nodes to join.
 func (c *Cluster) StartAlone(i int) *cluster.Node {
 	c.t.Helper()
 	return c.start(i, c.slots[i].cfg)
 }
 
-// Forget closes node i, which leaves it out of all checks. It is for a node whose state is not a replica of the other
-// nodes' state.
+// Forget closes node i, so that the check at the end of the test, that all nodes agree, skips it. It is for a node
+// whose state is not a replica of the other nodes' state.
 func (c *Cluster) Forget(i int) { c.t.Helper(); c.Crash(i) }
 
 func (c *Cluster) start(i int, cfg cluster.Config) *cluster.Node {
@@ -153,7 +153,8 @@ func (c *Cluster) Exit(i int) {
 	}
 }
 
-// CrashFaulted is Crash for a node that stopped itself, whose files may fail to close.
+// CrashFaulted is like Crash, for a node that has stopped itself because of a fault. It ignores errors from closing the
+// node's files.
 func (c *Cluster) CrashFaulted(i int) {
 	c.t.Helper()
 	node := c.Node(i)

@@ -67,8 +67,8 @@ func (c *Cluster) Add(expect int) int {
 	i := len(c.slots)
 	cfg := FastConfig()
 	if c.opts.nodes >= 5 {
-		// On a busy machine, this many nodes respond too slowly for a shorter lease: leaders step
-		// down as soon as they are elected, and the cluster never settles.
+		// On a busy machine, five or more nodes respond too slowly for the short timeouts of FastConfig: leaders lose
+		// their lease and step down as soon as they are elected, and the cluster never settles.
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
 	}
 	cfg.NodeName = fmt.Sprintf("node-%d", i)

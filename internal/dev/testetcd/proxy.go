@@ -17,7 +17,7 @@ type Proxy struct {
 	// refuse makes the proxy close new connections. holdUp blocks data to the server, and holdDown blocks data from the
 	// server.
 	refuse, holdUp, holdDown bool
-	// delay is how long each chunk is delayed.
+	// delay is how long the proxy waits before it forwards the data of each read.
 	delay   time.Duration
 	changed chan struct{}
 	conns   map[net.Conn]bool
@@ -59,7 +59,7 @@ func (p *Proxy) Freeze() { p.set(func() { p.holdUp, p.holdDown = true, true }) }
 // BlockResponses lets requests through and holds back the server's responses.
 func (p *Proxy) BlockResponses() { p.set(func() { p.holdDown = true }) }
 
-// Slow delays each chunk, in both directions.
+// Slow makes the proxy wait for delay before it forwards the data of each read, in both directions.
 func (p *Proxy) Slow(delay time.Duration) { p.set(func() { p.delay = delay }) }
 
 // Heal lets everything through again, including the data that was held back.

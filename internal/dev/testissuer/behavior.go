@@ -18,7 +18,8 @@ type Behavior struct {
 	// IDToken and UserInfo are additional claims for the ID token and for UserInfo, as JSON
 	// objects.
 	IDToken, UserInfo string
-	// ClientSecret, if set, is required at the token endpoint, although the client is public.
+	// ClientSecret, if set, makes the token endpoint require this secret, although the OAuth client is a public one,
+	// which normally has no secret.
 	ClientSecret string
 	// FailureStatuses are the HTTP statuses of the token endpoint's next responses; 0 closes the connection.
 	FailureStatuses []int

@@ -30,7 +30,7 @@ func Run(m *testing.M) int {
 // Find waits for all goroutines to finish, except the ignored ones, and reports any that remain.
 func Find(ignore ...goleak.Option) (err error) {
 	ignore = append(ignore,
-		// The clock of fasthttp's Date header runs for the life of the process.
+		// The goroutine that updates fasthttp's cached Date header runs for the life of the process.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		// The cleanup goroutine of fasthttp's worker pool takes up to ten seconds to notice that the pool has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))

@@ -35,8 +35,8 @@ func binary() (string, error) {
 			return
 		}
 		build.path = filepath.Join(build.dir, "oprc-pm")
-		// Tests of the modules in deploy need the program as it is shipped, not built with their
-		// dependency versions.
+		// Build in the root module. The tests of the Go modules under deploy/ also call this, and they need the program
+		// as it is shipped, not built with their own dependency versions.
 		top, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/oprc/oprc-pm").Output()
 		if build.err = err; err != nil {
 			return

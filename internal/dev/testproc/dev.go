@@ -14,8 +14,8 @@ import (
 // Dev is a run of oprc-pm dev, which is a node with two simulated clusters. A TestMain starts it,
 // because a package's examples have no testing.T.
 type Dev struct {
-	// URL is the address of its API. Socket is the path of the socket that gives its owner full
-	// access.
+	// URL is the address of the node's API. Socket is the path of the node's admin Unix socket, which gives the user
+	// who runs the node full access.
 	URL, Socket string
 
 	cmd  *exec.Cmd

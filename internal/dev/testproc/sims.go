@@ -156,8 +156,8 @@ func (s *Sim) ask(addr, method, path, body string, into any) (err error) {
 	return json.Unmarshal(answer, into)
 }
 
-// SimsConfig returns the YAML configuration of a node that knows the clusters. more holds
-// additional crm settings.
+// SimsConfig returns the YAML configuration for a node that manages the simulated clusters in sims. more holds
+// additional lines for the section crm.
 func SimsConfig(sims []*Sim, more ...string) string {
 	var config strings.Builder
 	config.WriteString("crm:\n")

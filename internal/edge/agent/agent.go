@@ -23,9 +23,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// The time between the starts of two connection attempts grows by a quarter, from minPause to maxPause. So after an
-// outage of 30 s, the agent reconnects before the leader marks the site as unhealthy. Even with jitter, the time stays
-// below 30 s.
+// The time between the starts of two connection attempts grows by a quarter each time, from minPause to maxPause. It
+// grows this slowly so that after an outage of 30 s, the agent reconnects before the leader marks the site as
+// unhealthy. Even with jitter, the time stays below 30 s.
 const minPause, maxPause, jitter = 250 * time.Millisecond, 24 * time.Second, 0.25
 
 // backoffResetAfter is how long a connection must last for the reconnect backoff to go back to minPause.
@@ -60,7 +60,8 @@ type agent struct {
 	cache   *cache
 	// serverIndex counts the connection attempts. Modulo the number of Servers, it selects the server to use.
 	serverIndex atomic.Int64
-	// isConfirmed is set once the agent upgrade that started this process has been confirmed.
+	// isConfirmed matters if an upgrade of the agent has started this process. It is set once that upgrade is known to
+	// have been confirmed, that is, made final.
 	isConfirmed atomic.Bool
 	// accepted is the token with which the last tunnel was opened, or nil.
 	accepted atomic.Pointer[string]
@@ -137,12 +138,12 @@ func (a *agent) server() string { return a.Servers[a.serverIndex.Load()%int64(le
 type place struct {
 	// modulesURL is where data grids reach the agent.
 	modulesURL string
-	// name is the name of the agent's Deployment and of its claim. Outside a pod, name is empty, and image is set only
-	// by a simulator.
+	// name is the name of the agent's Kubernetes Deployment, and of its PersistentVolumeClaim. If the agent runs
+	// outside a pod, name is empty, and so is image unless the site is simulated.
 	name  string
 	image tunnel.GuardImage
-	// formerGuard is the guard image from before an upgrade of the agent that was still unconfirmed when the tunnel was
-	// opened, or nil.
+	// formerGuard is set if an upgrade of the agent was still unconfirmed when the tunnel was opened. It is the image
+	// that guards (the sidecars in data grids' pods, which run the agent's image) had before that upgrade.
 	formerGuard *tunnel.GuardImage
 }
 
@@ -180,7 +181,7 @@ func (a *agent) report(ctx context.Context, trouble string) error {
 	return err
 }
 
-// dial fills in the agent's identity in hello, and opens a WebSocket to a node with it.
+// dial fills in the agent's identity in hello, and opens a WebSocket to a node, with hello in a header.
 func (a *agent) dial(ctx context.Context, protocol, token string, hello tunnel.Hello) (*tunnel.Socket, error) {
 	hello.Cluster, hello.Version, hello.ProcessID, hello.Namespace = a.Cluster, a.Version, a.process, a.Kubernetes.Name()
 	text, err := json.Marshal(hello)

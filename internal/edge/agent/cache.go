@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// surveyInterval is how often the cache reads which modules the site's Deployments refer to.
+	// surveyInterval is how often the cache reads which WebAssembly modules the site's Kubernetes Deployments refer to.
 	surveyInterval = time.Minute
 	// keepUnused is how long a module stays in the cache after a Deployment last referred to it or the leader last
 	// asked for it. A new module arrives before its Deployment exists, and a rollback may need the old module.

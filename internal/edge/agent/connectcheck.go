@@ -8,12 +8,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// connectCheckInterval is the time between two attempts of WaitUntilConnectable. The attempts use half of the
-// connection rate that a node allows a site, which leaves the other half to the running agent.
+// connectCheckInterval is the time between two attempts of WaitUntilConnectable. A node limits how often a site may
+// connect. These attempts use half of that rate, which leaves the other half to the agent that is already running at
+// the site.
 const connectCheckInterval = 10 * time.Second
 
 // WaitUntilConnectable returns true once an agent with these settings could connect, or false when ctx ends. It changes
-// no file, and the running agent keeps its tunnel. cfg.ModuleListener may be nil.
+// no file and opens no tunnel, so an agent that is already running at the site stays connected. cfg.ModuleListener may
+// be nil.
 func WaitUntilConnectable(ctx context.Context, cfg Config) bool {
 	a := &agent{Config: cfg, trust: openTrust(cfg.Dir, cfg.Authorities, cfg.Logger)}
 	for more := true; more; more = wait.For(ctx, connectCheckInterval) {

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// A download is given up, and later resumed, if downloadStep bytes take longer than stallTimeout.
+// A download is aborted, and later resumed, if receiving downloadStep bytes takes longer than stallTimeout.
 const downloadStep, stallTimeout = 32 << 10, 30 * time.Second
 
 var (
@@ -23,8 +23,8 @@ var (
 	errNoModule = errors.New("the control plane answers with status 404")
 )
 
-// download implements downloader. It uses a connection of its own, so that it does not delay the requests in the
-// tunnel.
+// download implements downloader: it appends the missing rest of a module to the file part. It uses a connection of its
+// own, so that it does not delay the requests in the agent's tunnel to the control plane.
 func (a *agent) download(ctx context.Context, id string, part *os.File, progress func(percent int)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// crmTimeout limits the dial to the CRM. It is shorter than the timeout of the leader's health probe, so that the
-	// leader learns that the CRM has failed, and not the agent.
+	// crmTimeout limits the dial to the CRM. It is shorter than the timeout of the leader's health probe. If the CRM is
+	// down, the probe thus gets an error that blames the CRM, instead of a timeout that would look like a failure of
+	// the agent.
 	crmTimeout    = 3 * time.Second
 	maxTrustBytes = 1 << 20
 )
@@ -78,8 +79,9 @@ func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
 	return vitals
 }
 
-// guardImage returns the image that guards should run. That is the agent's own image, but the previous one until the
-// agent's upgrade is confirmed, so that no data grid gets an unconfirmed image.
+// guardImage returns the image that guards (the sidecars in data grids' pods) should run, which is normally the agent's
+// own image. If the agent has been upgraded and the upgrade is not confirmed yet, it returns the image from before the
+// upgrade, so that no data grid gets an unconfirmed image.
 func (a *agent) guardImage(ctx context.Context, at place) tunnel.GuardImage {
 	if at.formerGuard != nil && !a.isConfirmed.Load() {
 		if found, err := a.Kubernetes.Summarize(ctx); err != nil || found.FormerGuard != nil || found.Image.Image != at.image.Image {

@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file handles token rotation. A new token arrives through the tunnel that the old token has opened. If the new
-// token is wrong, the agent falls back to the old one, so that the site is not locked out for good.
+// This file handles the rotation of the agent's token. The control plane sends a new token to the agent's Kubernetes
+// Secret, through the tunnel that the agent has opened with the old token. If the new token is wrong, the agent falls
+// back to the old one, so that the site is not locked out for good.
 
 // tokenInterval is the time between two reads of the token's file.
 const tokenInterval = 2 * time.Second
@@ -29,7 +30,8 @@ func (a *agent) givenToken() string {
 	return a.Token
 }
 
-// workingToken returns the last token that a node has accepted, also before a restart.
+// workingToken returns the last token that a node has accepted, even if that was before the agent restarted. If there
+// is none, it returns the configured token.
 func (a *agent) workingToken() string {
 	if token := a.accepted.Load(); token != nil {
 		return *token
@@ -68,8 +70,9 @@ func (a *agent) keepToken(token string) {
 	}
 }
 
-// followToken calls reconnect as soon as the agent's Secret holds something other than token, because the old token
-// stays valid until the agent has connected with the new one. It returns after that call, or when ctx ends.
+// followToken watches the agent's Secret, and calls reconnect as soon as the Secret holds something other than token.
+// Reconnecting at once matters, because the old token stays valid until the agent has connected with the new one.
+// followToken returns after that call, or when ctx ends.
 func (a *agent) followToken(ctx context.Context, token string, reconnect func()) {
 	for a.ReadToken != nil && wait.For(ctx, tokenInterval) {
 		if a.givenToken() != token {

@@ -60,8 +60,9 @@ func (t *trust) learn(told tunnel.Trust) error {
 	return namedfile.Write(t.file, 0o600, namedfile.Bytes(content))
 }
 
-// discardWrongTime forgets the time that a node has sent, if a certificate was rejected as expired although it is valid
-// by the local clock. One node with a wrong clock would otherwise lock its agents out for good.
+// discardWrongTime is called with the error of a failed connection. If a certificate was rejected as expired although
+// it is valid by the local clock, the time that a node has sent must be wrong, so discardWrongTime forgets that time
+// (see transport). One node with a wrong clock would otherwise lock its agents out for good.
 func (t *trust) discardWrongTime(failure error) {
 	invalid, is := errors.AsType[x509.CertificateInvalidError](failure)
 	if is && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotBefore) && time.Now().Before(invalid.Cert.NotAfter) {

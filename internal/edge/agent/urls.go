@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// DefaultCRMURL is the CRM's Service in our installation guide, as a pod of its namespace sees it.
+// DefaultCRMURL is the URL of the CRM's Kubernetes Service if the CRM was installed as our guide describes. It works
+// from pods in the CRM's namespace.
 const DefaultCRMURL = "http://oprc-crm:8088"
 
 // CRMAddr returns the HOST:PORT of a CRM's URL.

@@ -9,14 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A write that fails for lack of space can leave half a record in the journal. The data grid then either refuses all
-// writes, or appends them after the torn record, and its next start truncates the journal at that record. So the data
-// grid must restart as soon as space is free again. It must not restart later, because that would delete the writes
-// since then.
+// This file is the part of the guard (a sidecar in the data grid's pod) that handles a full volume. A write that fails
+// for lack of space can leave half a record in the data grid's journal (write-ahead log). The data grid then either
+// refuses all writes, or appends them after the torn record, and its next start truncates the journal at that record.
+// So the guard restarts the data grid as soon as space is free again. A later restart would delete the writes that were
+// appended in the meantime.
 
 const (
-	// restartWindow is how long after the volume was last full the guard restarts the data grid even if that may lose
-	// acknowledged writes.
+	// restartWindow is a short time after the volume was last seen full. Within it, the guard restarts the data grid
+	// even if the journals have grown, although that may lose acknowledged writes.
 	restartWindow = 2 * time.Second
 	// The guard restarts the data grid at most maxRestarts times within backoffPeriod. The kubelet delays the third
 	// restart within that period by 20 s, and doubles the delay for each further one.
@@ -29,8 +30,8 @@ const (
 // incident records that the volume was full while a given process of the data grid ran.
 type incident struct {
 	Process process
-	// Journals is the result of journalBytes when the volume was last full. Missed means that the moment for a safe
-	// restart has passed: the journals have taken writes since then, which a restart may delete.
+	// Journals is the disk space that the journals occupied when the volume was last full. Missed means that the moment
+	// for a safe restart has passed: the journals have taken writes since then, which a restart may delete.
 	Journals int64
 	Missed   bool
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lowBytes is the free space below which the guard makes a test write to see whether the volume is full. A file
-	// system refuses writes before its free space reaches 0.
+	// lowBytes is the free space below which a test write is made to see whether the volume is full. The test is needed
+	// because a file system refuses writes before its free space reaches 0.
 	lowBytes = 64 << 20
 	// trialBytes is the size of the test write, and trialName is the name of its file.
 	trialBytes, trialName = 64 << 10, ".oprc-pm-trial"
@@ -40,8 +40,9 @@ func isLow(dir string) bool {
 	return err == nil && system.Free < lowBytes
 }
 
-// isFullFor reports whether a small write by the given user would fail for lack of space. The guard may run as a
-// different user than the data grid, and only root can write to the reserved blocks of ext4.
+// isFullFor reports whether a small write by the given user, the data grid's, would fail for lack of space. A test
+// write alone can't tell, because this process may run as a different user, and only root can write to the reserved
+// blocks of ext4.
 func isFullFor(dir string, user int) bool {
 	system, err := fileSystemOf(dir)
 	switch {

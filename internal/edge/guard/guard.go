@@ -24,7 +24,8 @@ const (
 	// syncInterval is how often the data grid's journal files are checked and synced. spaceInterval is how often the
 	// free space is checked.
 	syncInterval, spaceInterval = time.Second, 500 * time.Millisecond
-	// askTimeout is how long a caller may take to send its request and to read the report.
+	// askTimeout is how long a client of the guard may take to send its request and to read the guard's report about
+	// the volume.
 	askTimeout = 10 * time.Second
 )
 
@@ -34,8 +35,8 @@ type Config struct {
 	Dir    string
 	Sync   model.VolumeSync
 	Logger *slog.Logger
-	// WorkerCommand is the command line of the child process that calls RunWorker, and WorkerEnviron is its
-	// environment. The child gets its listening socket as standard input.
+	// WorkerCommand is the command line of the worker, a child process that serves the objects by calling RunWorker.
+	// WorkerEnviron is its environment. The child gets its listening socket as standard input.
 	WorkerCommand, WorkerEnviron []string
 	// Probe calls the data grid. It returns when the data grid replies or refuses the connection, or when the context
 	// ends.

@@ -27,8 +27,9 @@ func (w *hangWatch) check(ctx context.Context) bool {
 	defer cancel()
 	began, before := time.Now(), journalTimes(w.Dir)
 	w.Probe(probing)
-	// A write to a journal also counts as a sign of life, because a data grid with one thread can be too busy with
-	// calls to answer the probe. A refused connection is no hang either: the data grid has not started yet.
+	// A write to one of the data grid's journals (write-ahead logs) also counts as a sign of life, because a data grid
+	// with one thread can be too busy with calls to answer the probe. A probe that returns early with a refused
+	// connection is no hang either: the data grid has not started yet.
 	if time.Since(began) < probeInterval-time.Second || !slices.Equal(before, journalTimes(w.Dir)) {
 		w.unanswered = 0
 		return false

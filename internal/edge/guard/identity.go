@@ -13,9 +13,9 @@ import (
 // id.
 const idName = ".oprc-pm-volume"
 
-// identify returns the id of a volume, and creates one if the volume has none. A claim keeps its name when its disk is
-// lost, so only a new id reveals the loss. The id is synced to disk before it is returned, because a power cut could
-// otherwise look like such a loss.
+// identify returns the id of a volume, and creates one if the volume has none. A PersistentVolumeClaim keeps its name
+// when its disk is lost and replaced by an empty one, so only a new id reveals that the data is gone. The id is synced
+// to disk before it is returned, because a power cut could otherwise erase it, which would look like a lost disk.
 func identify(dir string) (string, error) {
 	path := filepath.Join(dir, idName)
 	id, err := os.ReadFile(path)

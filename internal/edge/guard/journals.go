@@ -11,11 +11,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// journalSuffix is the file name suffix of the data grid's journals (write-ahead logs). Only these need the guard's
-// syncs, because the data grid syncs its table files itself.
+// journalSuffix is the file name suffix of the data grid's journals (write-ahead logs). The guard, this sidecar of the
+// data grid, has to sync the journals, but not the table files, which the data grid syncs itself.
 const journalSuffix = ".jnl"
 
-// findJournals returns the journals below a folder, and the first error. It looks no deeper than the folder of a shard.
+// findJournals returns the journals below a folder, and the first error. A folder that holds journals is a shard's
+// folder, and its subfolders are not searched.
 func findJournals(dir string) (journals []string, _ error) {
 	entries, first := os.ReadDir(dir)
 	for _, entry := range entries {
@@ -35,8 +36,9 @@ func findJournals(dir string) (journals []string, _ error) {
 	return journals, first
 }
 
-// syncJournals syncs the journals, unless their sync flag makes Linux sync each write anyway. The result says which of
-// the two applies, or why the sync failed. It also calls protectTableLists.
+// syncJournals syncs the journals, unless they have the sync flag (chattr +S), with which Linux syncs each write
+// anyway. The result says which of the two applies, or why the sync failed. It also calls protectTableLists, which
+// makes the data grid's lists of table files durable.
 func syncJournals(cfg Config) model.UnitDisk {
 	journals, failure := findJournals(cfg.Dir)
 	unprotected := protectTableLists(cfg, journals)
@@ -73,9 +75,10 @@ func areMarked(dir string, journals []string) bool {
 	return len(journals) > 0 || withFile(dir, requireMark) == nil
 }
 
-// journalBytes returns the disk space that the journals occupy, which shows whether a write has succeeded since the
-// volume was full. A record is torn where the file system refused the next block, so any later write allocates more
-// space. The modification time would not do, because failed writes change it too.
+// journalBytes returns the disk space that the journals occupy. After the volume has been full, a change of that number
+// shows that a write has succeeded since. That is because the failed write stopped where the file system refused the
+// next block, so any later write must allocate more space. The modification time would not do, because failed writes
+// change it too.
 func journalBytes(dir string) (held int64) {
 	journals, _ := findJournals(dir) // syncJournals reports the error
 	for _, journal := range journals {

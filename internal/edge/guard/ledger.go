@@ -8,17 +8,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ledgerName is the file that records which publications the volume has. It is stored beside the objects, so it is lost
-// or copied together with them.
+// ledgerName is the name of the ledger, a file that records which publications (sets of objects that the control plane
+// delivers to sites) have been written to the volume. It is stored beside the objects, so it is lost or copied together
+// with them.
 const ledgerName = ".oprc-pm-published"
 
-// Ledger implements guarded.Source.
+// Ledger implements guarded.Source. It returns the content of the file ledgerName, or "".
 func (s source) Ledger() string {
 	text, _ := os.ReadFile(filepath.Join(s.dir, ledgerName)) // then all is delivered again
 	return string(text)
 }
 
-// SetLedger implements guarded.Source.
+// SetLedger implements guarded.Source. It syncs the data grid's writes to disk, and then replaces the content of the
+// file ledgerName.
 func (s source) SetLedger(text string) error {
 	cfg, path := Config{Dir: s.dir, Sync: model.SyncPeriodic}, filepath.Join(s.dir, ledgerName)
 	if newSpaceWatch(cfg).incident != (incident{}) {

@@ -19,14 +19,16 @@ import (
 )
 
 const (
-	// workerIdle is how long an idle worker process stays alive. Meanwhile it keeps its index of keys for the next page
-	// of a listing.
+	// workerIdle is how long the worker stays alive while it is idle. The worker is the process that serves the
+	// objects, as a child of the guard (the data grid's sidecar). While it waits, it keeps its index of object keys,
+	// which the next page of a listing needs.
 	workerIdle = 30 * time.Second
-	// indexBudget limits the memory for the worker's index of keys, in bytes. It is enough for the keys of two full
-	// journals.
+	// indexBudget limits the memory for the worker's index of keys, in bytes. It is enough for the keys in two full
+	// journals (the data grid's write-ahead logs).
 	indexBudget = 96 << 20
-	// snapshotMinFreeBytes is the free space below which the guard does not keep a snapshot for a node that has
-	// disconnected. On a small volume, the limit is a quarter of the used space.
+	// snapshotMinFreeBytes applies if a node disconnects while it reads a snapshot of the objects. The guard keeps the
+	// snapshot for that node only if the volume has at least this much free space. On a small volume, a quarter of the
+	// used space is enough.
 	snapshotMinFreeBytes = 1 << 30
 )
 
@@ -51,7 +53,8 @@ func RunWorker(ctx context.Context, dir string, memory int64, listener net.Liste
 	}
 }
 
-// mayRead reports whether the guard may read all shards. Only the data grid's own user may read some of their files.
+// mayRead reports whether this process has the permission to read the files of all shards below dir. Some of those
+// files are readable only by the user that the data grid runs as.
 func mayRead(dir string) bool {
 	journals, err := findJournals(dir)
 	return !errors.Is(err, fs.ErrPermission) && !slices.ContainsFunc(journals, func(journal string) bool { return fjall.IsAccessDenied(filepath.Dir(journal)) })

@@ -14,19 +14,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// routerTimeout limits the wait for the Zenoh router. The wait must end, because the data grid may reach the router in
-// a way that the guard doesn't know.
+// routerTimeout limits the wait for the Zenoh router, which the data grid needs at its start. The wait must end,
+// because the data grid may be able to reach the router in a way that this process doesn't know.
 const routerTimeout = 2 * time.Minute
 
-// Prepare runs before the data grid starts. It sets the sync flag (chattr +S) on the volume's folders and files, or,
-// with model.SyncPeriodic, clears the flag where it is not needed. It then waits until one of the routers in peers
-// accepts a connection. peers is the data grid's OPRC_ZENOH_PEERS.
+// Prepare runs in an init container, before the data grid starts. With model.SyncAlways, it sets the sync flag (chattr
+// +S) on the volume's folders and files; otherwise it clears the flag where it is not needed. It then waits until one
+// of the Zenoh routers in peers accepts a connection. peers is the value of the data grid's variable OPRC_ZENOH_PEERS.
 func Prepare(ctx context.Context, cfg Config, peers string) {
 	if err := markAll(cfg.Dir, cfg.Sync == model.SyncAlways); err != nil {
 		cfg.Logger.Warn("cannot mark all files; the guard syncs unmarked journals every second", "err", err)
 	}
-	// The data grid may flush as it starts, before the sidecar's first check, so protect the lists of tables now.
-	// Errors are ignored here, because the sidecar reports them.
+	// The data grid may write new table files, and a new list of them, as soon as it starts. That is before the sidecar
+	// container first makes these lists durable, so do it now. Errors are ignored here, because the sidecar repeats the
+	// call and reports them.
 	journals, _ := findJournals(cfg.Dir)
 	_ = protectTableLists(cfg, journals)
 	if err := awaitRouter(ctx, peers, (&net.Dialer{Timeout: 2 * time.Second}).DialContext); err != nil {

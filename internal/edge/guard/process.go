@@ -18,9 +18,9 @@ type process struct {
 
 // findGrid returns the data grid's process among the pod's processes, which the directory proc lists. It picks the
 // oldest process that has no parent in the pod and mounts the volume. The container runtime starts the data grid from
-// outside the pod, so it has no parent there. Neither do the guard (which is skipped), other containers (which don't
-// mount the volume), and commands of kubectl exec (which start later). Without Linux capabilities, the guard can't read
-// more about a process.
+// outside the pod, so the data grid has no parent there. The other processes without a parent are this one (which is
+// skipped), those of other containers (which don't mount the volume), and commands of kubectl exec (which start later).
+// Without Linux capabilities, nothing more can be read about a process.
 func findGrid(proc, volume string) (oldest process) {
 	entries, _ := os.ReadDir(proc) // then none is found
 	for _, entry := range entries {
@@ -51,6 +51,6 @@ func readProcess(dir, volume string) (process, bool) {
 	return process{User: int(info.Sys().(*syscall.Stat_t).Uid), Started: ticks}, err == nil && bytes.Contains(mounts, []byte(" "+volume+" "))
 }
 
-// kill sends SIGKILL, so that the process has no chance to append its buffered writes to a journal that ends in a torn
-// record.
+// kill sends SIGKILL. In a graceful shutdown, the data grid could append its buffered writes to a write-ahead log in
+// which a full disk has left a half-written record.
 func (p process) kill() error { return syscall.Kill(p.PID, syscall.SIGKILL) }

@@ -10,11 +10,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// This file holds the containers that run beside the isolated data grid into which a backup is restored. They don't
-// report errors, because the restore compares all objects at the end, and so notices any failure.
+// This file holds the code of the helper containers for a restore. A backup is restored into a separate, isolated data
+// grid, and these containers run in its pod. They don't report errors, because the restore compares all objects at the
+// end, and so notices any failure.
 
-// ServeObjects serves the objects as Run does, but neither syncs the journals nor watches the volume. It only calls
-// protectTableLists, so that a restore survives a power cut.
+// ServeObjects serves the data grid's objects, as Run does for an ordinary data grid. Unlike Run, it neither syncs the
+// write-ahead logs nor watches the volume. It only keeps the data grid's lists of table files durable, so that a
+// restore survives a power cut.
 func ServeObjects(ctx context.Context, cfg Config, addr string) {
 	var protecting sync.WaitGroup
 	defer protecting.Wait()
@@ -27,8 +29,9 @@ func ServeObjects(ctx context.Context, cfg Config, addr string) {
 	answer(ctx, cfg, addr, func() tunnel.GuardReport { return tunnel.GuardReport{} })
 }
 
-// ImportSpooledObjects runs before the data grid starts. A restore spools the objects that it can't write through the
-// data grid's API, and this function adds them directly to the files of their shards.
+// ImportSpooledObjects runs before the data grid starts. A restore can't write some objects through the data grid's
+// API, so it sets them aside in files on the volume (it spools them). This function adds those objects directly to the
+// files of their shards.
 func ImportSpooledObjects(ctx context.Context, cfg Config) {
 	journals, _ := findJournals(cfg.Dir)
 	_ = protectTableLists(cfg, journals) // the data grid will flush as it starts

@@ -12,11 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// After each flush and compaction, the data grid writes a new list of its tables, keyspaces/N/vM. It syncs the file
-// that points to this list, but not the list itself. If a power cut leaves the list empty, the shard never opens again.
+// The data grid stores each shard as an LSM tree. After each flush and compaction, it writes a new list of its table
+// files, keyspaces/N/vM. It syncs the file that points to this list, but not the list itself. If a power cut leaves the
+// list empty, the shard never opens again.
 
-// protectTableLists makes the lists of tables durable, in the shards that the given journals belong to. It returns the
-// first error.
+// protectTableLists makes the lists of tables durable. journals holds the paths of the write-ahead logs, whose folders
+// are the shards to protect. It returns the first error.
 func protectTableLists(cfg Config, journals []string) (first error) {
 	system, _ := fileSystemOf(cfg.Dir) // an unknown one honours no marks
 	var shards []string

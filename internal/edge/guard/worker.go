@@ -11,11 +11,12 @@ import (
 	"syscall"
 )
 
-// lowestPriority is the niceness of the worker.
+// lowestPriority is the nice value of the worker process.
 const lowestPriority = 19
 
-// worker manages the child process that serves objects. A separate process can't hold up the guard's watch of the
-// volume, and gives its memory back: it starts on demand, and exits when it is idle.
+// worker manages the child process that serves the data grid's objects. Serving them in a separate process keeps that
+// work from delaying this process's checks of the volume. It also frees the memory afterwards, because the child starts
+// on demand, and exits when it is idle.
 type worker struct {
 	Config
 	waiting sync.WaitGroup
@@ -25,8 +26,8 @@ type worker struct {
 	addr string
 }
 
-// relay copies data between conn and the worker process, until either side closes. If the worker has just exited, relay
-// fails, and the node connects again.
+// relay copies data between conn, which comes from a node of the control plane, and the worker process, until either
+// side closes. If the worker has just exited, relay fails, and the node connects again.
 func (w *worker) relay(ctx context.Context, conn net.Conn) {
 	addr, err := w.start(ctx)
 	var child net.Conn
@@ -71,7 +72,8 @@ func (w *worker) start(ctx context.Context) (string, error) {
 		return "", err
 	}
 	// Give the worker the lowest CPU priority, and make it the OOM killer's first choice. Errors are ignored, because
-	// the worker runs without both. The priority is set on the process group, because only that reaches all threads.
+	// the worker also works without these settings. The priority is set on the process group, because only that reaches
+	// all threads.
 	_ = syscall.Setpriority(syscall.PRIO_PGRP, child.Process.Pid, lowestPriority)
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", child.Process.Pid), []byte("1000"), 0)
 	w.addr = listener.Addr().String()

@@ -33,14 +33,16 @@ var word, notText = regexp.MustCompile(`^[!-~]{1,100}$`), regexp.MustCompile(`[^
 // Admission is the result of a successful Admit. Pass it to ServeTunnel to open the agent's tunnel.
 type Admission struct {
 	cluster, tunnel, namespace string
-	// authorities is the digest of the CA certificates that the agent has confirmed, as in the site's record.
+	// authorities is a digest of the CA certificates that the agent has confirmed storing. It is copied from the site's
+	// record in the store.
 	authorities string
 	// version is the release of the agent.
 	version string
 }
 
-// siteLimiters holds the rate limiters that keep one site from filling the store's log: for connections, for events
-// about refusals, and for events about agent starts. An agent's own backoff keeps it below the limit for connections.
+// siteLimiters holds the rate limiters that keep one site from causing too many writes to the store: for connections,
+// for events about refusals, and for events about agent starts. An agent's own backoff keeps it below the limit for
+// connections.
 type siteLimiters struct{ connections, refusals, starts *rate.Limiter }
 
 func (h *Hub) limitersOf(cluster string) *siteLimiters {
@@ -57,7 +59,8 @@ type connectRequest struct {
 	tunnel.Hello
 	site    storage.Site
 	cluster model.Cluster
-	// usesNewToken means that the agent presents, for the first time, the token from the latest oprc-pm clusters join.
+	// usesNewToken means that the agent presents, for the first time, the token that the command "oprc-pm clusters
+	// join" has last issued for its cluster.
 	usesNewToken bool
 	// inWrongNamespace means that the cluster has units, and that they run in a different namespace than the agent.
 	inWrongNamespace bool
@@ -146,8 +149,8 @@ func (a *connectRequest) read(r storage.Reader, tokenHash string, runtimeName fu
 	if a.occupant, err = a.findOccupant(r, runtimeName); err != nil {
 		return err
 	}
-	// The namespace's UID is unknown for a cluster that has been connected without an agent so far. The agent is then
-	// in the right namespace if one of the cluster's units runs there.
+	// If the cluster has been reached directly so far, without an agent, no namespace UID is stored for it. In that
+	// case, the agent is in the right namespace if one of the cluster's units runs there.
 	has, here, err := a.findUnits(r, a.Cluster, runtimeName)
 	a.inWrongNamespace = has && (a.site.NamespaceUID != "" || !here)
 	return err

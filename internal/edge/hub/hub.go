@@ -20,8 +20,8 @@ import (
 
 const (
 	// Every sweepInterval, a node compares its tunnels with the sites' records in the store. It drops all tunnels if it
-	// can't read the current records within sweepTimeout. So a revoked token loses its tunnel within 10 s even on a
-	// node that is cut off, and the agents of such a node connect to another.
+	// can't read the current records within sweepTimeout. So an agent whose token was revoked loses its tunnel within
+	// 10 s, even at a node that is cut off from the others, and the agents of such a node connect to another node.
 	sweepInterval, sweepTimeout = time.Second, 7 * time.Second
 	// askTimeout limits a request that the agent answers by itself, without calling the CRM or Kubernetes.
 	askTimeout = 5 * time.Second
@@ -35,16 +35,16 @@ type Deps struct {
 	Store Store
 	// Node is this node's id.
 	Node string
-	// Dial opens an authenticated connection to ServeRelay of the node with this id. It is nil if there are no
-	// other nodes.
+	// Dial opens an authenticated connection to the node with the given id, which serves it with Hub.ServeRelay. Dial
+	// is nil if there are no other nodes.
 	Dial func(ctx context.Context, node string) (net.Conn, error)
 	// Accept authenticates another node that has connected to the API's port; see PeerKey.Accept. It is nil if the
 	// nodes reach each other on the cluster port.
 	Accept func(conn net.Conn, key string) (net.Conn, error)
 	// Authorities returns the certificates that agents should trust, in PEM form.
 	Authorities func() string
-	// RuntimeName is kube.RuntimeName. It is passed in, because importing package kube would link client-go into every
-	// program that uses the API.
+	// RuntimeName returns the name of a unit's Kubernetes resource. It is kube.RuntimeName, which is passed in because
+	// importing package kube would link client-go into every program that uses the API.
 	RuntimeName func(unit string) string
 	// AllUpgraded returns an error while some node runs the previous release. It is nil if there are no other nodes.
 	AllUpgraded func() error
@@ -66,8 +66,8 @@ type Hub struct {
 	tunnels map[string]*openTunnel
 	// limiters has an entry for each cluster whose agent has presented a valid token to this node.
 	limiters map[string]*siteLimiters
-	// kubectl has an entry for each site that has consented to kubectl access, or that an admin has tried to reach with
-	// kubectl.
+	// kubectl tracks the kubectl requests that admins send to sites through their tunnels. It has an entry for each
+	// site that allows such access, or that an admin has tried to reach.
 	kubectl map[string]kubectlUse
 }
 
@@ -81,8 +81,8 @@ type openTunnel struct {
 	drop       context.CancelFunc
 	// resendTrust signals that the CA certificates must be sent to the agent again.
 	resendTrust chan struct{}
-	// record caches the site's encoded record from the last time that sweep found it to name this tunnel. Only sweep
-	// uses it.
+	// record caches the site's encoded record in the store, from the last time that sweep found this tunnel's id in it.
+	// Only sweep uses it.
 	record []byte
 }
 
@@ -98,7 +98,8 @@ func NewHub(deps Deps) *Hub {
 // Authorities returns the certificates that agents should trust, in PEM form.
 func (h *Hub) Authorities() string { return h.deps.Authorities() }
 
-// Run periodically closes each tunnel that its site's record no longer names. When ctx ends, it closes all connections.
+// Run periodically closes each tunnel whose id is no longer in its site's record in the store, for example because the
+// token was revoked. When ctx ends, it closes all connections.
 func (h *Hub) Run(ctx context.Context) {
 	defer h.end()
 	defer h.dropAll()
@@ -141,8 +142,8 @@ func (h *Hub) sweep(ctx context.Context, tunnels map[string]*openTunnel) error {
 	}
 }
 
-// check drops the tunnel if its site's record no longer names it. Records seldom change, so check decodes a record only
-// if it differs from the cached one.
+// check drops the tunnel if the site's record no longer has the tunnel's id. Records seldom change, so check decodes a
+// record only if it differs from the cached one.
 func (t *openTunnel) check(r storage.Reader, cluster string) error {
 	record, err := r.Get(storage.SiteKey(cluster))
 	if err != nil || record != nil && bytes.Equal(record, t.record) {

@@ -19,13 +19,14 @@ import (
 
 const (
 	// maxKubectlStreams limits the open kubectl requests to one site at each node. Each request may need a second
-	// stream to check the site's consent, and the limit keeps three nodes together below maxStreams.
+	// HTTP/2 stream to check the site's consent. With this limit, three nodes together stay below maxStreams, the limit
+	// for all requests to one site.
 	maxKubectlStreams = 32
 	// maxLongStreams is how many of the kubectl requests may be long-running (see isLong). The rest are left for short
 	// requests.
 	maxLongStreams = 24
-	// consentLasts is how long a node caches a site's consent. The node that holds the tunnel also checks the consent
-	// every consentInterval.
+	// consentLasts is how long a node caches a site's consent. The node at which the site's agent is connected also
+	// checks the consent every consentInterval.
 	consentLasts, consentInterval = 5 * time.Second, 10 * time.Minute
 	// reviewTimeout limits the SelfSubjectAccessReview that checks the consent. It is long enough for a slow link that
 	// a transfer has saturated.
@@ -52,7 +53,7 @@ func (h *Hub) withKubectlUse(cluster string, f func(*kubectlUse)) {
 }
 
 // StillAllowsKubectl reports whether an open kubectl stream to a site may go on. If the site can't be asked, for
-// example because its link is saturated, a consent from the last minute counts.
+// example because its link is saturated, the result is true if the site was found to consent within the last minute.
 func (h *Hub) StillAllowsKubectl(ctx context.Context, cluster string) (isRecent bool) {
 	site, err := h.record(ctx, cluster)
 	if err == nil && model.CodeOf(h.requireConsent(ctx, cluster, site)) == model.CodeForbidden {

@@ -18,14 +18,15 @@ const (
 	// stepCost is the number of bytes that each read, write and frame is charged in addition to its data, so that tiny
 	// ones are not free.
 	stepCost = 512
-	// maxSiteHeaderBytes limits the response headers from a site. It is far below the limit between nodes, because
-	// exceeding that limit would end the relayed streams of all sites.
+	// maxSiteHeaderBytes limits the response headers from a site. It is far below the header limit of connections
+	// between nodes. A node may relay the response to another node, over a connection that all sites share, and an
+	// oversized header there would end the streams of all sites.
 	maxSiteHeaderBytes = 16 << 10
 	// writeTimeout ends the tunnel of a site that still sends, but has stopped reading.
 	writeTimeout = 30 * time.Second
 )
 
-// A link counts as busy while at least busyBytes arrive within each busyTime. Probes and pings send far less.
+// A link counts as busy while at least busyBytes arrive within each busyTime. Health probes and pings send far less.
 const busyBytes, busyTime = 32 << 10, 5 * time.Second
 
 // meter rate-limits a site's connection, and tracks whether its link is busy.

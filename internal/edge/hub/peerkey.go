@@ -14,9 +14,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
-// PeerKey secures the connections between nodes that share an etcd. Such nodes have no cluster port and no certificates
-// for each other. So each node generates a key when it starts, and publishes the public half in etcd. The nodes then
-// speak TLS with these keys, inside a WebSocket on the API's port.
+// PeerKey secures the connections between nodes that store their state in a shared etcd. Unlike Raft nodes, such nodes
+// have no port for traffic between nodes, and no certificates for each other. So each node generates a key pair when it
+// starts, and publishes the public key in etcd. The nodes then speak TLS with these keys, inside a WebSocket on the
+// API's port.
 type PeerKey struct {
 	// Public is the public key in base64, which the node publishes in etcd.
 	Public      string
@@ -33,7 +34,8 @@ func NewPeerKey() (*PeerKey, error) {
 	return &PeerKey{base64.StdEncoding.EncodeToString(public), tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private}}, err
 }
 
-// Dial connects to the node whose API is at addr, and verifies that the node owns the key public.
+// Dial connects to the node whose API is at addr. public is the public key that this peer has published, and Dial
+// verifies that the peer owns it.
 func (k *PeerKey) Dial(ctx context.Context, addr, public string) (net.Conn, error) {
 	socket, err := tunnel.Dial(ctx, &http.Transport{DialContext: new(net.Dialer).DialContext}, "http://"+addr, tunnel.RelayProtocol, nil)
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 const (
 	// maxStreams limits the open requests to one site.
 	maxStreams = 256
-	// These ping settings detect a dead relay connection to another node. Relayed connections to CRMs hang for as long
-	// as the relay does. So the relay to a silent node must be closed before that node's agents have reconnected to
-	// other nodes.
+	// These ping settings detect a dead relay connection. A node uses such a connection to reach the sites whose agents
+	// are connected to another node. If that node goes silent, all calls to those sites' CRMs hang until the relay
+	// connection is closed. So it must be closed before those agents have reconnected to other nodes.
 	relayPingAfter, relayPingTimeout = 2 * time.Second, 8 * time.Second
 	// maxUnauthenticatedRelays limits the connections that claim to come from a node, and have not proved it yet.
 	maxUnauthenticatedRelays = 1024
@@ -26,8 +26,8 @@ const (
 	notSentHeader = "X-Oprc-Not-Sent"
 )
 
-// RoundTrip sends a request to the agent of the cluster that is the request's host. It never repeats a request
-// that may have arrived.
+// RoundTrip sends a request to the agent of the cluster that r.Host names, either through this node's tunnel or through
+// the node that holds the tunnel. It never repeats a request that may have arrived.
 func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t := h.tunnelOf(r.Host); t != nil {
 		return t.roundTrip(r)
@@ -58,9 +58,9 @@ func servesUpgrade(path string) bool {
 	return path == tunnel.PingPath || path == tunnel.GuardPath || strings.HasPrefix(path, tunnel.KubernetesPath+"/")
 }
 
-// isOutside reports whether a Kubernetes API path names a namespace other than the agent's. Such requests are refused:
-// an operator can write any namespace into a cluster's document, and the agent of a site that consents to kubectl has
-// the rights to act there.
+// isOutside reports whether a Kubernetes API path names a namespace other than the agent's. Such requests are refused,
+// unless they come from an admin's kubectl. Otherwise a user with only the operator role could put any namespace into a
+// cluster's settings, and reach it at a site that has given its agent all rights in order to allow kubectl access.
 func (t *openTunnel) isOutside(path string) bool {
 	_, rest, namesOne := strings.Cut(path, "/namespaces/")
 	namespace, _, _ := strings.Cut(rest, "/")

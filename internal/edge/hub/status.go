@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// congestedAfter is the ping time above which a link counts as congested. It exceeds the round trip of a satellite
-	// link plus the delay that a transfer from a guard adds.
+	// congestedAfter is the ping time above which a site's link counts as congested. It exceeds the round trip of a
+	// satellite link plus the queueing delay that a transfer of objects from the site adds.
 	congestedAfter = 1500 * time.Millisecond
 	// tunnelStatePath is the path at which another node serves its tunnelState for a cluster. tunnelStateTimeout is how
 	// long that node may take.
@@ -36,8 +36,8 @@ func (h *Hub) serveTunnelState(w http.ResponseWriter, cluster string) {
 }
 
 // AgentStatus returns the status of a site's agent after a health probe; answered says whether the site answered that
-// probe. excused means that a failed probe says nothing about the site, because a transfer saturates its link, or
-// because its record can't be read.
+// probe. excused means that a failed probe must not count against the site, because a transfer saturates the site's
+// link, or because this node can't read the site's record in the store.
 func (h *Hub) AgentStatus(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
 	site, err := h.record(ctx, cluster)
 	if err != nil {

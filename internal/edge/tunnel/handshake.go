@@ -17,12 +17,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// handshakeTimeout limits the WebSocket handshake. It covers the node's wait for a leader, and the node's ping of an
-// agent that is already connected for the same site.
+// handshakeTimeout limits the WebSocket handshake between an agent and a node. It is long enough for what the node may
+// do before it answers: wait for a leader, and ping another agent that is already connected for the same site.
 const handshakeTimeout = 20 * time.Second
 
-// Dial opens a WebSocket to the API at a URL, with the dialer, proxy and TLS settings of a transport. A node's
-// refusal is a *model.Error.
+// Dial opens a WebSocket to the API at the URL server, with the dialer, proxy and TLS settings of the transport like.
+// If a node refuses the request, the error is a *model.Error.
 func Dial(ctx context.Context, like *http.Transport, server, protocol string, header http.Header) (*Socket, error) {
 	// Once connected, the WebSocket library heeds only a context's deadline, and not its cancellation. So close the
 	// connection if ctx ends during the handshake.

@@ -12,9 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// One HTTP/2 stream window (streamWindow) takes 8 s to send at 256 kbit/s, and all other responses would wait behind
-// it. So an agent sends the responses for kubectl in small batches, called rounds. A round ends with a WebSocket ping,
-// whose pong confirms that the round has crossed the link.
+// Admins can use kubectl at a site through its agent's tunnel. A large response could fill a whole HTTP/2 stream window
+// (streamWindow), which takes 8 s to send at 256 kbit/s, and all other responses would wait behind it. So an agent
+// sends the responses for kubectl in small batches, called rounds. A round ends with a WebSocket ping, whose pong
+// confirms that the round has crossed the link.
 
 const (
 	// freeBytes is how many bytes at the start of each response are sent without pacing, so that a short response never
@@ -76,8 +77,8 @@ func (p *pacer) take(wanted int) int {
 }
 
 // nextRound waits for the pong that confirms the current round, and sizes the next round by how long the current one
-// took. A stream with little data has slow rounds, so its rounds shrink; that is intended, because it proves nothing
-// about the link's capacity.
+// took. If a response has little data to send, its rounds take long, and therefore shrink. That is intended, because
+// such a response gives no evidence that the link could carry more.
 func (p *pacer) nextRound() {
 	asked, round := time.Now(), strconv.FormatInt(p.round.Add(1), 10)
 	_ = p.socket.WriteControl(websocket.PingMessage, []byte(round), time.Time{}) // the next write fails too

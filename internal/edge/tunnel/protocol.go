@@ -14,13 +14,14 @@ const (
 	AgentProtocol = "agent.v1.oprc-pm"
 	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.KubernetesError, and closes the WebSocket.
 	ReportProtocol = "report.v1.oprc-pm"
-	// RelayProtocol is the subprotocol for relaying between nodes that have no cluster port, because they share an
-	// etcd.
+	// RelayProtocol is the subprotocol with which one node relays requests for sites to another. It is used by nodes
+	// that store their state in a shared etcd, which have no separate port for traffic between nodes.
 	RelayProtocol = "relay.v1.oprc-pm"
 	// HelloHeader holds the agent's Hello, as JSON.
 	HelloHeader = "X-Oprc-Agent"
-	// KubectlHeader marks an admin's kubectl request. Its value is the id of the tunnel for which the site's consent
-	// was checked. The agent paces the response with WebSocket pings, which the node must answer.
+	// KubectlHeader marks a request that an admin's kubectl sends to a site's Kubernetes. A site must allow such
+	// access, and the header's value is the id of the tunnel through which the node has checked that. The agent limits
+	// the rate of the response with WebSocket pings, which the node must answer.
 	KubectlHeader = "X-Oprc-Kubectl"
 )
 
@@ -68,7 +69,7 @@ type Trust struct {
 	Time time.Time `json:"time"`
 }
 
-// Module is the state of one module in an agent's cache.
+// Module is the state of one WebAssembly module in an agent's cache.
 type Module struct {
 	// URL is where data grids get the module. It is empty until the agent has all of it.
 	URL string `json:"url,omitempty"`
@@ -76,7 +77,8 @@ type Module struct {
 	Percent int `json:"percent,omitempty"`
 	// Failure is why the last attempt to fetch the module failed.
 	Failure string `json:"failure,omitempty"`
-	// Unusable means that the control plane lacks the module, or has sent other bytes.
+	// Unusable means that the control plane lacks the module, or has sent content that does not match the module's
+	// hash.
 	Unusable bool `json:"unusable,omitempty"`
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// streamWindow is the HTTP/2 flow-control window of one stream. At 2 Mbit/s, an export thus delays a health probe
-	// by a second at most.
+	// streamWindow is the HTTP/2 flow-control window of one stream. It is small, so that at 2 Mbit/s a large transfer,
+	// such as an export of objects, delays a health probe on the same connection by a second at most.
 	streamWindow = 256 << 10
 	// Each side sends a ping after pingAfter of silence, which keeps the connection alive through NATs and proxies. It
 	// closes the connection if no reply comes within pingTimeout.
@@ -27,8 +27,8 @@ func settings() (*http.Protocols, *http.HTTP2Config) {
 	protocols.SetUnencryptedHTTP2(true) // the connection below has the encryption
 	return &protocols, &http.HTTP2Config{
 		MaxReadFrameSize: frameSize, MaxReceiveBufferPerStream: streamWindow,
-		// These limits are high because many sites share the connection between two nodes. The stalled streams of one
-		// site must not exhaust it.
+		// These limits are high because a connection between two nodes relays the requests for many sites. The stalled
+		// streams of one site must not use up the limits of that shared connection.
 		MaxReceiveBufferPerConnection: 1 << 30, MaxConcurrentStreams: 1 << 16,
 		SendPingTimeout: pingAfter, PingTimeout: pingTimeout,
 	}

@@ -32,7 +32,7 @@ type UserDocument struct {
 	Text []byte
 }
 
-// eachUserDocument is like EachUserDocument, but also passes each key and value to see.
+// eachUserDocument is like EachUserDocument, but also calls the function see with each key and value of the backup.
 func eachUserDocument(source io.Reader, fn func(UserDocument) error, see func(key string, value []byte) error) (backup.Header, error) {
 	var text []byte
 	return backup.Read(source, func(key, value []byte) error {

@@ -17,10 +17,11 @@ var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.Kin
 type Documents struct {
 	// Projects lists the projects that the export describes, if any.
 	Projects []model.DescribedProject
-	// UnfinishedRollouts lists the deployments of a backup whose rollouts are not complete.
+	// UnfinishedRollouts is set if the documents were read from a backup. It lists the deployments whose rollouts were
+	// not complete.
 	UnfinishedRollouts []string
-	// WithPublications lists the keys of the deployments that have publications. An export does not include
-	// publications.
+	// WithPublications lists the keys of the deployments that have publications (sets of objects that the control plane
+	// delivers to sites). An export does not include publications.
 	WithPublications []string
 
 	lists map[storage.Kind][]Entry
@@ -30,8 +31,9 @@ type Documents struct {
 // Entry is the part of a document that is kept in memory.
 type Entry struct {
 	Name string
-	// RequiredPackages lists the packages that must be stored before the document: a package's dependencies, or a
-	// deployment's package, from which the deployment's collections may be derived.
+	// RequiredPackages lists the packages that must be stored before the document. For a package, these are its
+	// dependencies. For a deployment, it is the deployment's package, from which the collections of its data grid may
+	// be derived.
 	RequiredPackages []string
 	// Size is the length of the document's text, in bytes.
 	Size int

@@ -13,7 +13,7 @@ import (
 // projects collects the limits and grants of each project while the keys of a backup are read.
 type projects map[string]*model.DescribedProject
 
-// of returns the data collected for a project; "" means the default project.
+// of returns the entry for a project, and creates it if needed; "" means the default project.
 func (p projects) of(name string) *model.DescribedProject {
 	name = cmp.Or(name, model.DefaultProject)
 	if p[name] == nil {
@@ -22,8 +22,8 @@ func (p projects) of(name string) *model.DescribedProject {
 	return p[name]
 }
 
-// see records one key and value of the state. It skips grants from the nodes' configuration, which
-// no user created, and grants for all projects, which belong to no project.
+// see processes one key and value of a backup, and records it if it is a project or a grant. It skips grants from the
+// nodes' configuration, which no user created, and grants for all projects, which belong to no single project.
 func (p projects) see(key string, value []byte) error {
 	record, ok := strings.CutPrefix(key, storage.AccessPrefix)
 	if !ok {

@@ -20,7 +20,8 @@ type Reader struct {
 	in *bufio.Reader
 	// line and index are the numbers of the latest line and document, starting at 1.
 	line, index int
-	// next is the first line of the next document, which was read along with the previous one.
+	// next is the first line of the next document, if that line was already read while looking for the end of the
+	// previous document.
 	next []byte
 
 	// exported is true if the stream begins with the header of an export. expectsEndMarks is true if that header also

@@ -6,14 +6,14 @@ import (
 	"os"
 )
 
-// maxInMemory is how much text is kept in memory. Below that nothing is written, so a small state
+// maxInMemory is how many bytes of text a spool keeps in memory. Below that, no file is written, so a small export
 // needs no temporary directory, which some containers lack.
 const maxInMemory = 4 << 20
 
 // spool holds text that is written once and then read in any order. It uses memory, and a temporary
 // file once the text is large.
 type spool struct {
-	// memory holds the end of the text. The first flushed bytes of the text are in file.
+	// memory holds the end of the text. The beginning is in file, and flushed is the length of that beginning.
 	memory  []byte
 	file    *os.File
 	flushed int64

@@ -17,7 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// initialPause is the interval at which a node checks whether the first start is over.
+// initialPause is the interval at which a node checks whether the control plane's first start (see IsFirstStart) is
+// over.
 const initialPause = 100 * time.Millisecond
 
 // IsFirstStart reports whether nothing has ever happened in a control plane: it has no documents, has never been
@@ -72,8 +73,8 @@ func (m *Manager) WaitForInitialState(ctx context.Context) bool {
 }
 
 // RunInitialRestore restores the newest backup at the control plane's first start, if this node is the leader. It
-// returns when the first start is over or ctx ends. It must not be started as part of the leader's per-term work,
-// because a restore cancels that work.
+// returns when the first start is over or ctx ends. It must not be one of the goroutines that a leader starts for its
+// term, because a restore cancels those goroutines.
 func (m *Manager) RunInitialRestore(ctx context.Context) {
 	var failed error
 	for m.NotReadyReason(ctx) != "" {
@@ -218,8 +219,8 @@ func (m *Manager) candidates(ctx context.Context, destinations []destination.Des
 func (m *Manager) newestFirst(all []candidate) {
 	soon := m.deps.Now().Add(clockSkew)
 	// reached holds the highest log index of each control plane among the backups whose time is not in the future. If
-	// this node's own clock is behind, the backups that seem to be in the future have higher indexes, and keep their
-	// place in the order.
+	// this node's own clock is behind, good backups also seem to be in the future. Their indexes are not below reached,
+	// so they are not moved to the end.
 	reached := map[string]uint64{}
 	for _, c := range all {
 		if !c.file.CreatedAt.After(soon) {
@@ -237,7 +238,8 @@ func (m *Manager) newestFirst(all []candidate) {
 	})
 }
 
-// restoreFrom fetches a backup and restores it. lacking lists the modules that did not come with it.
+// restoreFrom fetches a backup and restores it. lacking lists the WebAssembly modules that the backup refers to, but
+// that could not be restored with it.
 func (m *Manager) restoreFrom(ctx context.Context, c candidate) (h backup.Header, lacking []string, err error) {
 	dir, err := m.cfg.TempDir()
 	if err != nil {

@@ -81,8 +81,8 @@ type Manager struct {
 	// a mutex, because a leader that is deposed while waiting for it must be able to stop waiting.
 	running  chan struct{}
 	progress progress
-	// verified caches which module copies at the destinations have had their hash checked. It is guarded by the running
-	// semaphore.
+	// verified caches which copies of WebAssembly modules at the destinations have had their hash checked. It is
+	// guarded by the running semaphore.
 	verified map[string]verifiedCopy
 	last     lastBackups
 	// warning is the result of Warning.
@@ -280,8 +280,8 @@ func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind d
 		return file, fmt.Errorf("%s was written and is kept, but could not be checked: %w", file.Name, err)
 	}
 	if err := m.prune(ctx, to, file, unsaved == nil); err != nil {
-		// The backup succeeded. Some stores do not allow deletes, and expire files by their own
-		// rules.
+		// The backup succeeded, so a failure to remove old backups is only logged. Some destinations do not allow
+		// deletes, and expire files by their own rules.
 		m.metrics.unremoved.Inc()
 		m.deps.Logger.Warn("old backups were not removed", "destination", d.String(), "err", err)
 	}

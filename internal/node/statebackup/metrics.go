@@ -26,9 +26,9 @@ type managerMetrics struct {
 
 	seconds           *metrics.PrometheusHistogram
 	lastSuccess, size atomic.Int64
-	// newest is the time of the newest scheduled backup at the destination that has waited longest,
-	// in nanoseconds since 1970. Until the leader knows that time, it is when the leader started
-	// its work. It is 0 if this node creates no scheduled backups.
+	// newest is the time of the newest scheduled backup, in nanoseconds since 1970. With several destinations, it is
+	// the oldest of their times. Until the leader knows that time, it is when the leader started its work. It is 0 if
+	// this node creates no scheduled backups.
 	newest atomic.Int64
 }
 

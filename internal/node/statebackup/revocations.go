@@ -73,7 +73,8 @@ type accessState struct {
 	credentials credentialSet
 	// index is the Raft log index at which the state was read.
 	index uint64
-	// accessIndex and sites (the number of sites) also reveal a token that was created and revoked between two checks.
+	// accessIndex changes with each write to tokens and roles, and sites is the number of sites. Comparing them also
+	// reveals a token that was created and revoked between two checks, which credentials would not show.
 	accessIndex uint64
 	sites       int
 }

@@ -114,8 +114,8 @@ func (m *Manager) followSchedule(ctx context.Context, term uint64) {
 			continue
 		}
 		if len(due) > 0 {
-			// Write only to the destinations that are due. Otherwise, retries for a failing
-			// destination would soon push all older backups out of the others.
+			// Write only to the destinations that are due. Otherwise, each retry for a failing destination would add a
+			// backup at the healthy destinations, and their retention limits would soon remove all older backups.
 			_, failed := m.runAt(ctx, due, times.mark(), false)
 			err = errors.Join(err, failed)
 		}

@@ -14,7 +14,8 @@ import (
 // all clusters count as one subject.
 type topic struct {
 	last model.Event
-	// times counts the events. Simultaneous events about the deployments of one group count as one event.
+	// times counts the events. Simultaneous events about the deployments of one group (deployments that share a
+	// rollout) count as one event.
 	times    int
 	clusters map[string]bool
 	// members holds the names of the deployments, if the events are about a group.
@@ -59,8 +60,9 @@ func newDigest(events []model.Event, away ...string) message {
 	}
 }
 
-// topicsOf groups events into topics, in the order of their first events. Recoveries come last, and are left out if the
-// problem has returned, so that the message's last line about a subject is still true.
+// topicsOf groups events into topics, in the order of their first events. Topics that report a recovery from a problem
+// come last, and are left out if that problem has returned, so that the message's last line about a subject is still
+// true.
 func topicsOf(events []model.Event) []*topic {
 	var all []*topic
 	byKey, firstMember := map[topicKey]*topic{}, map[groupMoment]string{}

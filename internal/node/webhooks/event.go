@@ -27,7 +27,8 @@ type message struct {
 	at time.Time
 	// sequence is the event's sequence, or that of the last event that the message covers.
 	sequence uint64
-	// lost is the number of events that the message reports as lost.
+	// lost is the number of events that the message reports as lost, which means that they will never be sent to the
+	// webhook.
 	lost uint64
 	// events is the number of events that the message reports. first is the sequence number of the first event that the
 	// message covers.

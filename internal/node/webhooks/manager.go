@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// saveInterval is the interval at which changed positions are replicated.
+	// saveInterval is the interval at which changed positions are replicated. A webhook's position is the sequence
+	// number of the newest event that it no longer needs.
 	saveInterval = 10 * time.Second
 	saveTimeout  = 10 * time.Second
 	// eventCheckInterval is the minimum time between checks for new events.

@@ -51,10 +51,10 @@ func newSender(name string, settings config.Webhook, clock timing, agent string,
 	trust := secretfile.NewTLS(secretfile.TLSConfig{CAFile: settings.CAFile}, logger)
 	s := &sender{settings: settings, secret: secretfile.New(settings.SecretFile), clock: clock, agent: agent}
 	s.transport = &http.Transport{
-		// Use no proxy, because it would resolve the name itself and could reach forbidden
-		// addresses. Limit idle connections per host, not in total: to enforce a total, the library
-		// closes the older connection, possibly before its response was handed over, and an
-		// accepted event would then count as failed.
+		// Use no proxy, because a proxy would resolve the host name itself, and so bypass the dialer's check for
+		// forbidden addresses. Limit idle connections per host, not in total: to enforce a total, net/http closes the
+		// older connection, possibly before its response was handed over, and an accepted event would then count as
+		// failed.
 		Proxy: nil, DialContext: dialer.DialContext, MaxIdleConnsPerHost: 1, IdleConnTimeout: idleConnection,
 		MaxResponseHeaderBytes: maxAnswer, DisableCompression: true,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -36,8 +36,8 @@ type stream struct {
 	counters counters
 	// wake signals that there may be new events.
 	wake chan struct{}
-	// known is closed once the webhook's starting position is replicated. From then on, any leader will send the events
-	// after that position.
+	// known is closed once the webhook's starting position (see the field position) is replicated. From then on, any
+	// leader will send the events after that position.
 	known chan struct{}
 	// refusedSince is the time since which the receiver has refused every attempt to send the
 	// waiting message. Only run uses it.
@@ -125,8 +125,8 @@ func (s *stream) read(ctx context.Context) (page, error) {
 			return nil
 		}
 		seen, size := 0, 0
-		// Skip to the newest events, which are contiguous. The older stored events have gaps, and each gap would need
-		// its own message about lost events.
+		// The store keeps all of the newest events, but only some of the older ones. Skip the older ones, because each
+		// gap among them would need its own message about lost events.
 		q := storage.EventQuery{After: max(after, storage.BeforeNewestEvents(newest))}
 		return storage.ListEvents(r, q, func(event model.Event, document []byte) (bool, error) {
 			if event.Sequence != p.end+1 && seen == 0 {
@@ -203,8 +203,8 @@ func (s *stream) sendOne(ctx context.Context, m message) bool {
 	}
 }
 
-// giveUp skips a message, and sends the receiver a notice instead. If the receiver refuses the
-// notice too, it still gets the next event.
+// giveUp skips a message that the receiver has refused for a day, and sends a notice about the lost events instead. If
+// the receiver refuses the notice too, the stream still continues with the next event.
 func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 	lost := m.lost + m.events
 	news, err := newLostEventsMessage(s.store.Status().ClusterID, m.first, m.sequence, m.at, "could not be sent: this receiver refused for a day")

@@ -26,11 +26,12 @@ type Archive struct {
 	// SpareBytes returns how many more bytes can be written to the disk of dir before the node's disk alarm is raised.
 	SpareBytes func(dir string) (int64, error)
 	Logger     *slog.Logger
-	// HealthCheckInterval is the setting crm.health_check_interval. It is used only to derive how often collected
-	// changes are written to a file.
+	// HealthCheckInterval is the setting crm.health_check_interval. It is used only to derive how often the changed
+	// objects that the leader collects between backups are written to a file.
 	HealthCheckInterval time.Duration
-	// PublicationsFor returns the names of a deployment's publications that a cluster should have, and the number of
-	// their objects. Package publications provides it. It may be nil.
+	// PublicationsFor returns the names of a deployment's publications (files of objects that are delivered to its
+	// sites) that a cluster should have, and the number of their objects. Package publications provides it. It may be
+	// nil.
 	PublicationsFor func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 
 	ids      idSource
@@ -96,8 +97,9 @@ func Latest(list []Backup) (Backup, error) {
 	if err != nil {
 		return Backup{}, err
 	}
-	// Backups in other folders count as if they were pinned. A class that moved from memory to a volume has left its
-	// old folder behind, and no new backups there ever cause a pin.
+	// A backup is pinned (protected from removal) when a later backup in its folder has far fewer objects. Treat
+	// backups in other folders as pinned too: a class that moved from memory to a volume has left its old folder
+	// behind, and no new backups there ever cause a pin.
 	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && newest.mayLackMostOf(&b) }); at >= 0 {
 		pinned := list[1+at]
 		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",

@@ -17,9 +17,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects"
 )
 
-// An export through a guard transfers only the lines that the node does not already have. The lines that the node has
-// are called the base. The base consists of the partial export from an earlier failed attempt, followed by the newest
-// backup.
+// An export through a guard (a sidecar in the data grid's pod) transfers only the lines that the node does not already
+// have. The lines that the node has are called the base. The base consists of the partial export from an earlier failed
+// attempt, followed by the newest backup.
 
 // A node keeps the partial exports of at most maxPartials failed attempts, each for partialLife.
 const maxPartials, partialLife = 64, 24 * time.Hour

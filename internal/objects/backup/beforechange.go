@@ -42,8 +42,9 @@ func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string,
 	}
 }
 
-// uncollected returns a suffix for the error message of a failed backup before a unit leaves a cluster. The suffix says
-// since when the site's changes are uncollected. It is empty if no changes are collected from the site.
+// uncollected returns a suffix for the error message of a failed backup before a unit leaves a cluster. Between
+// backups, the leader collects each site's changed objects; the suffix says since when that has not happened. It is
+// empty if no changes are collected from the site.
 func (s *Scheduler) uncollected(key, cluster string, revision uint64) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,8 +123,8 @@ func (b *Backup) IsBeforeRevision(d *model.Deployment, revision uint64) bool {
 // key.
 func (b *Backup) BelongsTo(d *model.Deployment) bool { return b.incarnation == incarnationOf(d) }
 
-// Predates reports whether b is older than the revision r, which may be nil. If so, the revision number that b records
-// refers to a different revision, because revision numbers are reused after the control plane's state is restored.
+// Predates reports whether b is older than the revision r, which may be nil. If so, b was not made for r even if it
+// records r's number, because revision numbers are reused after the control plane's state is restored.
 func (b *Backup) Predates(r *model.Revision) bool {
 	return r != nil && max(b.CreatedAt.Unix(), b.returnedTo) < r.CreatedAt.Unix()
 }

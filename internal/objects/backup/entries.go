@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An entry of an object counts as published if the current file of one of the site's publications has the same object
-// id and entry key. All other entries are the site's "own" entries. Only own entries can be lost, because published
-// entries can be delivered again.
+// A publication is a file of objects that is delivered to sites. An entry of an object counts as published if the
+// current file of one of the site's publications has the same object id and entry key. All other entries are the site's
+// "own" entries. Only own entries can be lost, because published entries can be delivered again.
 
 // objectSource iterates over objects, and calls visit for each. Every object has its Collection set.
 type objectSource func(visit func(model.Object) error) error

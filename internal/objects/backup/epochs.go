@@ -13,10 +13,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file begins and ends the epochs of a change feed. An epoch is one unbroken write history of a site's volume. The
-// code is here, and not in package changefeed, because it needs backups.
+// This file begins and ends the epochs of a change feed, which is the stored record of the objects that changed between
+// backups. An epoch is one unbroken write history of a site's volume. The code is here, and not in package changefeed,
+// because it needs backups.
 
-// siteJob carries out one step of the change collector for one site, with access to the backups.
+// siteJob carries out one step of the change collector (the leader's goroutine that writes a deployment's change feed)
+// for one site, with access to the backups.
 type siteJob struct {
 	*Archive
 	*changefeed.Step
@@ -55,7 +57,8 @@ func (j *siteJob) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// This backup removes no old backups, because after a restore the user may want to try an older backup next.
+	// This backup removes no old backups, because a new epoch may be the result of a restore, and the user may want to
+	// try restoring an older backup next.
 	b, _, err := j.backUp(ctx, j.subject.keepingAll(), model.ObjectBackup{Cluster: j.Cluster}, j.Destinations, j.deps.export(j.subject, j.Cluster, j.OnSlow))
 	if len(b.destinations) == 0 {
 		return err
@@ -139,8 +142,8 @@ func (j *siteJob) findReturned(ctx context.Context) (*changefeed.EndedEpoch, err
 	return nil, nil //nolint:nilnil // most volumes continue no epoch
 }
 
-// closeReturned closes the data loss that was recorded for epoch e, because the epoch's disk is back. Comparing backups
-// could not show that the data is back, because values may have changed since.
+// closeReturned closes the data loss that was recorded when epoch e ended, because the site is using that epoch's disk
+// again. Comparing backups could not show that the data is back, because values may have changed since.
 func (j *siteJob) closeReturned(ctx context.Context, e changefeed.EpochRecord) error {
 	loss, err := j.newestOf(ctx, func(b Backup) bool { return b.IsOpenLoss() && b.position.Epoch == e.Epoch && isKnownToBeInEpoch(e, b) })
 	if loss.ID == "" {
@@ -162,7 +165,8 @@ func (j *siteJob) finalizeEpochs(ctx context.Context) error {
 		}
 		restore, err := j.lastRestore(ctx, j.subject.Key, j.Cluster)
 		j.NeedsFinalizing = true
-		// Wait for the restore, because its backup of the replaced objects contains the epoch's last writes.
+		// If a restore is replacing the site's objects, wait for it. The restore backs up the objects that it replaces,
+		// and that backup contains the ended epoch's last writes.
 		j.AwaitsRestore = restore.Step == model.RestoreSwitching || restore.Step == model.RestoreSaving && restore.RestoresLoss() && !restore.Stuck
 		if err != nil || j.AwaitsRestore {
 			return err
@@ -212,8 +216,8 @@ func (j *siteJob) decideEnded(ctx context.Context, e changefeed.EpochRecord, nex
 	return j.decideAnew(ctx, end, err)
 }
 
-// decideAnew lists the backups again, and records a data loss if end has caused one. unmerged is the error that kept
-// the collected changes from being merged into end.last, or nil.
+// decideAnew lists the backups again, and records a data loss if the end of the epoch, which end describes, has lost
+// data. unmerged is the error that kept the collected changes from being merged into the backup end.last, or nil.
 func (j *siteJob) decideAnew(ctx context.Context, end *ending, unmerged error) error {
 	end.all, _ = j.List(ctx, j.subject.Key, j.Cluster) // a destination that has answered before is enough
 	if unmerged != nil && !end.isWanted() {

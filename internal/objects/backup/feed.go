@@ -14,10 +14,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file connects package changefeed to the backup destinations, and to the keeper (the goroutine that schedules one
-// deployment's backups).
+// This file connects package changefeed, which stores the objects that change between backups in a "change feed", to
+// the backup destinations and to the keeper (the goroutine that schedules one deployment's backups).
 
-// readsAtOnce is how many reads of changes work at a time, for all deployments.
+// readsAtOnce is how many reads of a site's changed objects may run at a time, across all deployments.
 const readsAtOnce = 32
 
 // fileEvery returns the time between two files of a change feed. Like the interval of the sites' reports, it is derived

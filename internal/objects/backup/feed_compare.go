@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Collecting changes relies on how the platform numbers its writes, and no platform release guarantees that numbering.
-// So each day the leader checks, for one site, that applying the collected changes to one backup yields the next
-// backup.
+// Between backups, the leader collects each site's changed objects. That relies on how the platform's data grid numbers
+// its writes, and no platform release guarantees that numbering. So each day the leader checks, for one site, that
+// applying the collected changes to one backup yields the next backup.
 
 // compareAfter is how far the collected changes must extend past a backup's creation time before that backup is
 // compared. It is longer than a backup needs to take its snapshot.
@@ -32,8 +32,9 @@ func (j *siteJob) warnOfDifference(ctx context.Context) {
 	}
 }
 
-// compare checks that the collected changes lead from the second-newest full backup of the site's current epoch to the
-// newest. finding describes the problem, and is empty if nothing is known to be wrong.
+// compare checks that the collected changes lead from the second-newest to the newest full backup of the site's current
+// epoch (one unbroken write history of its volume). finding describes the problem, and is empty if nothing is known to
+// be wrong.
 func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	f := j.feedOf(j.subject.folder())
 	index, err := f.ReadIndex(ctx)
@@ -72,8 +73,8 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.Cluster), base.ID, later.ID), nil
 }
 
-// leadsTo reports whether the merge's base plus its changes equals the backup later. It ignores objects that changed
-// again after that backup, because their states between two reads of changes are unknown.
+// leadsTo reports whether the backup m.base plus the changes in m equals the backup later. It ignores objects that
+// changed again after later was created, because their states between two reads of changes are unknown.
 func (m *merge) leadsTo(ctx context.Context, a *Archive, later Backup) (bool, error) {
 	var difference uint64
 	var line []byte

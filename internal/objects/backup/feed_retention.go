@@ -11,14 +11,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// firstKeptDay returns the start of the oldest day whose changes must stay. A restore to the start of keep_changes needs
-// the backup before that time, and the changes since that backup.
+// firstKeptDay returns the start of the oldest day that must stay in the change feed (the stored record of the objects
+// that changed between backups). The setting keep_changes says how far back a point-in-time restore may go. A restore
+// to that earliest time needs the backup before it, and the changes since that backup.
 func (s *Subject) firstKeptDay() time.Time {
 	return time.Now().Add(-s.EffectiveBackup().ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
 }
 
-// basesOf returns the ids of the backups that a point-in-time restore may need as its base: the first scheduled backup
-// of each day, and the first backup of each epoch. found is sorted from old to new.
+// basesOf returns the ids of the backups to which a point-in-time restore may need to apply changes: the first
+// scheduled backup of each day, and the first backup of each epoch (one unbroken write history of a volume). found is
+// sorted from old to new.
 func basesOf(s *Subject, found []Backup) map[string]bool {
 	bases, day := map[string]bool{}, ""
 	for _, b := range found {

@@ -36,8 +36,8 @@ import (
 //	ID.volume-VOLUME-PLACE         exists if a guard has told the id of its volume; see volumeMark
 //	ID.lost                        exists if it has the last objects that were collected before its volume was lost
 //	ID.gap-FROM-TO                 exists beside that, with the Unix times between which writes may be missing
-//	ID.conflicts                   exists if a mend could not bring back all its entries, and names some
-//	ID.closed                      exists if that loss was mended or dismissed
+//	ID.conflicts                   exists if a recovery could not bring back all its entries, and names some
+//	ID.closed                      exists if that loss was recovered or dismissed
 //	ID.published-OBJECTS           exists if publications with so many objects matched the cluster
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
@@ -126,7 +126,8 @@ type Backup struct {
 	model.ObjectBackup
 	// Owner identifies the project that the backup belongs to; see OwnerOf.
 	Owner string
-	// Outage is set by Merge if the requested time lies in a long period in which the site's changes were not
+	// Outage is set by Archive.Merge, which builds a backup for a point in time from an earlier backup and the changes
+	// collected since. It is set only if that time lies in a long period in which the site's changes were not
 	// collected.
 	Outage *changefeed.Outage
 	// incarnation distinguishes the backup's deployment from other deployments that have had the same key; see
@@ -135,12 +136,13 @@ type Backup struct {
 	// marked is true if the backup has a .damaged marker file. ahead is true if the backup is dated in the future,
 	// because a clock was wrong.
 	marked, ahead bool
-	// leftWith is the revision that the cluster ran when the unit left it. returnedTo is the creation time, in Unix
-	// seconds, of the revision with which the unit came back.
+	// leftWith and returnedTo apply to a backup that was made just before the deployment's unit left the cluster.
+	// leftWith is the revision that the cluster ran then. returnedTo is the creation time, in Unix seconds, of the
+	// revision with which the unit came back.
 	leftWith   uint64
 	returnedTo int64
-	// rejected identifies the content of the revision that this backup precedes (Before), if that revision was
-	// rejected.
+	// rejected is set if the backup was made just before revision Before was rolled out, and that revision was then
+	// rejected. It identifies the content of that revision.
 	rejected string
 	// marks lists the names of the marker files next to the backup: those that Archive.mark has written, and all others
 	// that no field represents.
@@ -153,15 +155,17 @@ type Backup struct {
 	destinations []Destination
 }
 
-// Folder returns the place of the backup's files at each destination. It identifies the backup, together with its ID.
+// Folder returns the folder of the backup's files, which is the same at each destination. Together with the ID, it
+// identifies the backup.
 func (b *Backup) Folder() string { return b.folder }
 
-// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost, or went back in time,
-// and is not closed. Unlike IsOpenLoss, it also holds for the marks of release 0.13.
+// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost or rolled back, and that
+// data loss has been neither recovered nor dismissed. Unlike IsOpenLoss, it also accepts the marker files that release
+// 0.13 wrote.
 func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) && !b.has(closedSuffix) }
 
-// IsOnlyForLossCheck reports whether the leader created the backup only to compare a new volume with the previous
-// volume, to find out whether data was lost.
+// IsOnlyForLossCheck reports whether the leader created the backup only because the site's volume had been replaced, to
+// compare the new volume with the old one and find out whether data was lost.
 func (b *Backup) IsOnlyForLossCheck() bool { return b.has(firstSuffix) && !b.has(positionSuffix) }
 
 // scanMark reports whether the backup has a marker file whose suffix matches format, and parses the numbers in that
@@ -343,8 +347,8 @@ func (b *Backup) readMark(suffix string) bool {
 	return true
 }
 
-// oldestFirst is the order of status, lists, retention and restores. The true age of a backup that is dated in the
-// future is unknown, so it counts as older than all others.
+// oldestFirst compares backups by age, oldest first. The status, lists, retention and restores all use this order. The
+// true age of a backup that is dated in the future is unknown, so it counts as older than all others.
 func oldestFirst(a, b Backup) int {
 	switch {
 	case a.ahead == b.ahead:

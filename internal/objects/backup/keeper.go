@@ -30,13 +30,13 @@ type keeper struct {
 	key   string
 	began time.Time
 	stop  context.CancelFunc
-	// changed signals that the deployment has changed. wasTouched signals that the field touched, or the change
-	// collector's status, has changed.
+	// changed signals that the deployment has changed. wasTouched signals a change of the field touched, or of the
+	// status of the change collector (the goroutine that collects changed objects between backups).
 	changed, wasTouched chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
-	// working counts the backup attempts that hold or wait for a slot of the semaphore. slotYielded signals that a slow
-	// attempt has yielded its slot.
+	// working counts the backup attempts that hold or wait for a slot of the semaphore Scheduler.backingUp. slotYielded
+	// signals that an attempt has given up its slot, because it mostly waits for a slow site.
 	working     atomic.Int32
 	slotYielded chan struct{}
 
@@ -83,7 +83,8 @@ type result struct {
 	// summaries has a summary of each destination that the attempt has listed, by the destination's index.
 	summaries map[int]listingSummary
 	err       error
-	// triedFor is the value that series.toDecide had when the attempt started.
+	// triedFor is the value that series.toDecide had when the attempt started. If it is not 0, the site's volume was
+	// found empty, and a backup was needed to check for lost data.
 	triedFor int64
 }
 
@@ -123,8 +124,9 @@ func (k *keeper) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-			// No watch event of the deployment announces the id of a new volume, or that a unit is gone. So read the
-			// state again while either is expected.
+			// The watch on the deployment does not fire when a unit that started with an empty volume reports the
+			// volume's id, or when a unit that is being deleted is gone. So read the state again while either is
+			// expected.
 			stale = stale || slices.ContainsFunc(k.subject.Load().Units, func(u model.UnitStatus) bool { return u.StartedEmpty || u.Phase == model.UnitDeleting })
 		case <-k.slotYielded:
 		case <-k.changed:
@@ -218,8 +220,9 @@ func (k *keeper) work(ctx context.Context, r result, decides bool, turn *objects
 func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.IsOffline(one.cluster) }
 
 // attempt backs up a cluster to the destinations that respond and are due for a backup. If it wrote to all
-// destinations, the retries for a failing destination would push the older backups out of the others. decides means
-// that the backup is needed to check a new volume for lost data; then every destination is due.
+// destinations, each retry for a failing destination would make retention remove an older backup at the healthy ones.
+// decides means that the site's volume was replaced, and the backup is needed to check for lost data; then every
+// destination is due.
 func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow func()) (shelves map[int]listingSummary, failed error) {
 	s, archive := k.subject.Load(), k.deps.Archive
 	shelves = map[int]listingSummary{}
@@ -234,7 +237,8 @@ func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow
 		return true
 	}
 	var due []Destination
-	// The backup after a restore removes none, because the user may want to try an older one next.
+	// A backup that is due only because of a restore removes no old backups, because the user may want to try restoring
+	// an older one next.
 	pruning := s.keepingAll()
 	for i, d := range archive.Destinations {
 		if list(i) && (decides || shelves[i].due(s, cluster)) {

@@ -28,7 +28,8 @@ type ending struct {
 	// the first backup of the new history.
 	last, next Backup
 	until      time.Time
-	// began is a time-ordered id from before the history ended: the id of the epoch, or the id of last.
+	// began is a time-ordered id from before the history ended: the id of last or, if changes were collected from the
+	// volume, the id of the history itself (its epoch).
 	began string
 	// all lists the cluster's backups, of all projects. restore describes the last restore that switched the cluster to
 	// restored objects.
@@ -40,8 +41,8 @@ type ending struct {
 // Such an end is not a data loss.
 func (e *ending) isWanted() bool {
 	lastVolume, nextVolume := e.last.volume(), e.next.volume()
-	// A restore explains the end only if the next backup comes from the restored volume. That volume may itself have
-	// died before its first backup.
+	// A restore explains the end of the history only if the next backup comes from the volume that the restore filled.
+	// That volume may itself have been lost before its first backup.
 	servesRestored := e.restore.VolumeID == "" || nextVolume.id == hashOfVolume(e.restore.VolumeID)
 	switch {
 	case IsSupersededByRestore(e.restore, e.began) && !e.restore.OfLoss && servesRestored:
@@ -68,8 +69,9 @@ func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objec
 		if len(lacking) == 0 || err != nil || b.ID <= e.last.ID || b.folder != e.last.folder || b.Damaged {
 			continue
 		}
-		// Ignore entries that a newer backup accounts for. A later backup of the same volume had its own check for lost
-		// data, and two losses should not contain the same entry.
+		// Ignore entries that a newer backup accounts for: a backup of the same volume that a restore made of the
+		// objects it replaced, or a backup that is itself an open loss. The former had its own check for lost data, and
+		// two losses should not contain the same entry.
 		if b.Replaced && b.volume() == e.last.volume() {
 			err = a.objectsOf(ctx, b)(lacking.dropKeys)
 		} else if b.IsOpenLoss() {
@@ -106,8 +108,9 @@ func (a *Archive) openLoss(ctx context.Context, key string, e *ending, remark st
 
 func gapMark(from, to time.Time) string { return fmt.Sprintf(gapSuffix, from.Unix(), to.Unix()) }
 
-// decideFormer checks for data loss if the new backup next and its predecessor come from different volumes. If changes
-// were collected from the old volume, it leaves the check to the change collector, which knows the later writes too.
+// decideFormer checks for data loss if the new backup next and its predecessor come from different volumes. If the
+// leader has been collecting the old volume's changed objects between backups, decideFormer leaves the check to that
+// change collector, which also knows the writes after the last backup.
 func (a *Archive) decideFormer(ctx context.Context, s *Subject, next Backup, all []Backup, later objectSource) error {
 	if s.EffectiveBackup() == nil || next.volume().id == "" {
 		return nil
@@ -147,7 +150,8 @@ func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backu
 	if at := slices.IndexFunc(earlier, func(b Backup) bool { return b.volume().id != "" }); at >= 0 {
 		return earlier[0], earlier[at].volume().id != next.volume().id
 	}
-	// Release 0.13 has marked no backup, so only the unit's record knows of another volume.
+	// No earlier backup has a .volume marker file, because release 0.13 wrote none. So only the unit's status can show
+	// that the volume was replaced.
 	emptied := time.UnixMilli(unit.EmptiedAt)
 	if unit.VolumeID != "" && hashOfVolume(unit.VolumeID) != next.volume().id {
 		emptied = time.Now()
@@ -158,8 +162,8 @@ func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backu
 	return last, false
 }
 
-// isCollected reports whether the change collector tracks the epoch of backup b. If so, the collector checks for data
-// loss when that epoch has ended.
+// isCollected reports whether the change collector tracks the epoch (the unbroken write history of a volume) that
+// backup b belongs to. If so, the collector checks for data loss when that epoch has ended.
 func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, error) {
 	if !s.EffectiveBackup().Changes {
 		return false, nil
@@ -171,8 +175,8 @@ func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, 
 	return position.Epoch != "" && (isOpen || record.Epoch == position.Epoch), context.Cause(ctx)
 }
 
-// closeRecoveredLosses closes each open data loss whose entries are all in the new backup b. its yields the objects of
-// b. After a failure, the loss stays open.
+// closeRecoveredLosses closes each open data loss whose entries are all in the new backup b. The parameter its iterates
+// over the objects of b. After a failure, the loss stays open.
 func (a *Archive) closeRecoveredLosses(ctx context.Context, s *Subject, b Backup, its objectSource) {
 	all, _ := a.List(ctx, s.Key, b.Cluster)
 	all = slices.DeleteFunc(all, func(other Backup) bool { return other.folder != b.folder })
@@ -196,7 +200,8 @@ func (a *Archive) closeRecoveredLosses(ctx context.Context, s *Subject, b Backup
 }
 
 // isRecoveredIn reports whether backup b shows that a data loss is recovered: b has all entries of loss that do not
-// come from a publication, or b comes from the volume to which loss was restored.
+// come from a publication (a file of objects that is delivered to sites), or b comes from the volume to which loss was
+// restored.
 func (a *Archive) isRecoveredIn(ctx context.Context, s *Subject, loss, b Backup, its objectSource) (bool, error) {
 	record, err := a.lastRestore(ctx, s.Key, b.Cluster)
 	if err != nil {
@@ -223,8 +228,9 @@ func (a *Archive) closeLoss(ctx context.Context, key string, loss Backup, why st
 	return nil
 }
 
-// adoptLosses opens the losses that release 0.13 has marked, unless it took them as mended: a restore has followed. found
-// is one folder at one destination, the oldest first.
+// adoptLosses turns the backups that release 0.13 marked as lost into open losses, by adding the .gap marker file that
+// they lack. It skips a backup that a restore has followed, because that release treated such a loss as recovered.
+// found lists the backups of one folder at one destination, oldest first.
 func (a *Archive) adoptLosses(ctx context.Context, key string, found []Backup) error {
 	for i := range found {
 		b, later := &found[i], found[i+1:]
@@ -260,9 +266,9 @@ func (b *Backup) readLoss() {
 	}
 }
 
-// volumeMark identifies the volume that a backup was taken from. id is a hash of the volume id that the guard reports,
-// and place is a hash of the names of the claim and its folder. Both are empty if the backup has no .volume marker
-// file.
+// volumeMark identifies the volume that a backup was taken from. id is a hash of the volume id that the guard (a
+// sidecar in the data grid's pod) reports. place is a hash of the names of the PersistentVolumeClaim and of the data
+// grid's folder on it. Both are empty if the backup has no .volume marker file.
 type volumeMark struct{ id, place string }
 
 func (v volumeMark) suffix() string { return volumeSuffix + v.id + "-" + v.place }

@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A .conflicts file lists at most maxExamples conflicting entries, and at most maxExampleBytes of each value.
+// A .conflicts file is stored next to a backup whose entries could not all be recovered after a data loss. It lists at
+// most maxExamples of those entries, and at most maxExampleBytes of each value.
 const maxExamples, maxExampleBytes = 100, 200
 
 // LossComparison compares a site's data losses (pinned backups with entries that the site has lost) with a fresh backup
@@ -53,7 +54,8 @@ func (a *Archive) OpenLosses(ctx context.Context, key, owner, cluster string) ([
 	return slices.DeleteFunc(all, func(b Backup) bool { return !b.IsOpenLoss() || b.Owner != owner }), nil
 }
 
-// HasUnpublishedEntries reports whether the site has entries that do not come from a publication.
+// HasUnpublishedEntries reports whether the site has entries that do not come from a publication (a file of objects
+// that is delivered to sites).
 func (s *LossComparison) HasUnpublishedEntries(ctx context.Context) (bool, error) {
 	own, err := s.archive.ownEntries(ctx, s.Subject, s.Current)
 	return len(own) > 0, err

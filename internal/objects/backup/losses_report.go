@@ -7,11 +7,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// siteLosses is what the unit records of a site should say about the site's data losses.
+// siteLosses is what the unit records of a site should say about the site's data losses. A data loss is a backup with
+// entries that the site has lost, because its volume was replaced or rolled back. It is open until it is recovered or
+// dismissed.
 type siteLosses struct {
 	open int
-	// decided is the UnitStatus.EmptiedAt of an empty volume that has been checked for data loss, with any loss
-	// included in open. It is 0 if there is no such volume.
+	// decided is set if the site's volume was found empty, and the check for lost data is finished, so that open
+	// includes any resulting loss. It then equals UnitStatus.EmptiedAt, the time at which the volume was found empty.
+	// Otherwise it is 0.
 	decided int64
 }
 
@@ -39,9 +42,9 @@ func (l siteLosses) addTo(u *model.UnitStatus) {
 	}
 }
 
-// publishLosses makes each site's number of data losses available to the dispatcher, and notes which sites need a
-// backup to check an empty volume for lost data. isListing means that a listing is running, so the known backups may be
-// out of date.
+// publishLosses makes each site's number of data losses available to AddLosses, and records which sites need a backup
+// to check an empty volume for lost data. isListing means that the backups are being listed right now, so the known
+// backups may be out of date.
 func (k *keeper) publishLosses(isListing bool) {
 	s := k.subject.Load()
 	emptied := map[string]*model.UnitStatus{}
@@ -79,8 +82,9 @@ func (k *keeper) publishLosses(isListing bool) {
 	}
 }
 
-// isDecided reports whether the unit's previous volume has been checked for lost data. If that check needs a new
-// backup, isDecided requests one. The caller holds Scheduler.mu.
+// isDecided is called for a unit that has started with an empty volume. It reports whether the leader has checked if
+// data was lost with the volume that the unit had before. If that check needs a new backup, isDecided requests one. The
+// caller holds Scheduler.mu.
 func (k *keeper) isDecided(s *Subject, one *series, unit *model.UnitStatus) bool {
 	if volume, isCollected := k.decided[one.cluster]; s.EffectiveBackup().Changes && (isCollected || k.decided == nil) {
 		return volume == unit.VolumeID

@@ -29,8 +29,9 @@ const packingLevel = 2
 // storeTimeout limits a call to the store, or a removal after a failure.
 const storeTimeout = 10 * time.Second
 
-// BackUpOnRequest backs up one of s.Clusters now, to all destinations. warning reports older backups that were pinned
-// as a result, and objects that could not be read.
+// BackUpOnRequest backs up one of s.Clusters now, to all destinations. warning reports objects that could not be read,
+// and older backups that were pinned (protected from removal) because the new backup has far fewer objects or comes
+// from an old disk.
 func (a *Archive) BackUpOnRequest(ctx context.Context, s *Subject, cluster string, export ExportFunc) (_ model.ObjectBackup, warning string, _ error) {
 	b, warning, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: cluster, Requested: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {
@@ -44,9 +45,9 @@ func (a *Archive) BackUpOnRequest(ctx context.Context, s *Subject, cluster strin
 }
 
 // SaveReplaced backs up the objects that a restore has replaced, for the project that owned them. It succeeds if at
-// least one destination stores the backup. The new backup is marked as a data loss if it has entries, other than
-// published ones, that the backup with the id heir lacks. An empty heir means that a user has chosen to discard the
-// replaced objects.
+// least one destination stores the backup. heir is the id of a backup that should contain the replaced entries. If that
+// backup lacks some, other than those that were published to the site and can be delivered again, the new backup is
+// marked as a data loss. An empty heir means that a user has chosen to discard the replaced objects.
 func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, heir string, export ExportFunc) (model.ObjectBackup, error) {
 	if err := a.CheckConfigured(); err != nil {
 		return model.ObjectBackup{}, err
@@ -97,8 +98,8 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 	if !b.Replaced && !b.Merged && s.unitIn(b.Cluster).Volume != nil {
 		before, _ = a.List(ctx, s.Key, b.Cluster) // a destination that fails gets no backup either
 	}
-	// Check for data loss before storing this backup, because afterwards the previous volume's last backup is no longer
-	// the newest.
+	// If the site's volume was replaced since its last backup, check whether data was lost. Do that before storing b,
+	// because the check finds the old volume's last backup by taking the newest stored one.
 	if err := a.decideFormer(ctx, s, b, before, own.objects); err != nil {
 		return b, "", err
 	}
@@ -116,7 +117,7 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 		// Prune even after a failed upload, so that lowering the number of kept backups frees space. A full destination
 		// can't be recognized by its error, because each store reports that differently.
 		if err := a.prune(ctx, d, s, b); err != nil {
-			// Some stores allow no deletes, and expire files by their own rules.
+			// Only log the failure, because some destinations allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
 		}
 	}
@@ -171,8 +172,8 @@ func (a *Archive) note(ctx context.Context, d Destination, b Backup, suffix, tex
 	return a.put(ctx, d, b.folder, b.ID+suffix, int64(len(text)), strings.NewReader(text))
 }
 
-// keep writes marker files with the given suffixes next to a backup. They protect the backup from retention, or record
-// what became of it.
+// keep writes marker files with the given suffixes next to a backup. They protect the backup from removal by the
+// retention policy, or record its state, such as that it holds lost data.
 func (a *Archive) keep(ctx context.Context, b Backup, suffixes ...string) error {
 	return a.noteAtAny(ctx, b, "The name of this file says why retention keeps the backup.\n", suffixes...)
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Some facts about a backup become known only after it was created: the site that the unit left returns with a newer
-// revision, or the revision that followed the backup is rejected. The replicated state may forget these facts while the
-// backup is still kept, so the leader writes them as marker files next to the backup.
+// Some facts about a backup become known only after it was created. A backup may be made just before a unit leaves a
+// site, and the site later returns with a newer revision. Or it is made just before a revision is rolled out, and that
+// revision is later rejected. The replicated state may forget these facts while the backup is still kept, so the leader
+// writes them as marker files next to the backup.
 
 // mark writes the marker files that record a site's return or a revision's rejection, for the backups of one folder.
 // found is sorted oldest first. mark updates the elements of found even if it can't write the files.
@@ -55,9 +56,9 @@ func (s *Subject) returnAfter(b *Backup) *model.Revision {
 	return nil
 }
 
-// mayHaveRun reports whether the site may already have run the group revision r when its unit left and backup b was
-// created. Revision numbers can't rule that out, because a group member that r left unchanged keeps its older revision
-// number.
+// mayHaveRun reports whether the site may already have run revision r when its unit left and backup b was created. This
+// can happen only in a group (deployments that share a rollout). Revision numbers can't rule it out there, because a
+// member that the group's rollout left unchanged keeps running under its older revision number.
 func (s *Subject) mayHaveRun(b *Backup, r *model.Revision) bool {
 	left := s.history.Find(b.leftWith)
 	return r.Group.Name != "" && !b.Predates(r) && (left == nil || left.ContentText() == r.ContentText())
@@ -73,8 +74,8 @@ func (s *Subject) servedIn(cluster string) (revision uint64) {
 	return revision
 }
 
-// marking is what a keeper remembers from its last listing of backups, so that it lists them again only if a new marker
-// file must be written.
+// marking is what a keeper (the goroutine that schedules one deployment's backups) remembers from its last listing of
+// backups, so that it lists them again only if a new marker file must be written.
 type marking struct {
 	rejected []uint64
 	// away holds the last backup of each site that the deployment has left.

@@ -18,8 +18,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A merge applies collected changes to a base backup, and stores the result as an ordinary backup. The changes come
-// from the base's epoch (the same unbroken write history of the volume).
+// Between backups, the leader collects each site's changed objects in a "change feed". A merge applies those changes to
+// a base backup, and stores the result as an ordinary backup. The changes come from the base's epoch (the same unbroken
+// write history of the volume).
 
 // ErrNoFeed means that no destination has a change feed with the changes after a backup.
 var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record of its changes")
@@ -72,9 +73,10 @@ func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) 
 	return !isKnownToBeInEpoch(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsAheadOf(at)
 }
 
-// BaseOfMerge chooses the backup to which collected changes should be applied. That is normally newest. But if the feed
-// has since read a later epoch than newest belongs to, it returns that epoch's first backup, provided that among
-// contains it. Such a backup can sort before newest if a wrong clock dated it too early or in the future.
+// BaseOfMerge chooses the backup to which collected changes should be applied. That is normally newest. But if the site
+// has since begun a later epoch than the one that newest belongs to, BaseOfMerge returns the later epoch's first
+// backup, provided that the list among contains it. Such a backup can sort before newest if a wrong clock dated it too
+// early or in the future.
 func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup) Backup {
 	own, err := a.positionOf(ctx, newest)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A proxy may close a request that is silent for a minute, and the server can't send filler, because the HTTP status
-// must precede the body. So a caller waits for a long merge by repeating its request, and the merge keeps running
-// between the requests.
+// A merge, which applies the changes collected since a backup to that backup, can take minutes. A proxy may close a
+// request that is silent for a minute, and the server can't send filler, because the HTTP status must precede the body.
+// So a caller waits for a long merge by repeating its request, and the merge keeps running between the requests.
 
 // mergeIdleTimeout is how long a merge goes on, or keeps its result, after the last request for it.
 const mergeIdleTimeout = time.Minute

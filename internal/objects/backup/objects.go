@@ -20,7 +20,8 @@ func (a *Archive) eachObject(ctx context.Context, b Backup, begin func(*objects.
 	return copied.consume(func(export io.Reader) error { return readExport(export, begin, visit) })
 }
 
-// readExport is eachObject for the text of an export.
+// readExport parses an uncompressed export. Like eachObject, it calls begin with the header, and then visit with each
+// object.
 func readExport(export io.Reader, begin func(*objects.Header), visit func(model.Object) error) error {
 	r := objects.NewReader(export)
 	o, err := r.Next()

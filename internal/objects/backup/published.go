@@ -17,8 +17,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// placeOfPublished returns the folder and the name of a publication's file. The folder is outside rootFolder, so that
-// admins who remove backups by hand don't remove publications too. The names sort from old to new.
+// placeOfPublished returns the folder and the file name of a publication (a file of objects that is delivered to a
+// deployment's sites). The folder is outside rootFolder, so that admins who remove backups by hand don't remove
+// publications too. The names sort from old to new.
 func placeOfPublished(key string, p *storage.Publication) (folder, name string) {
 	return path.Join("..", "publications", key, p.Name), fmt.Sprintf("%016d-%s%s", p.Stamp, p.Sum, destination.ExportSuffix)
 }
@@ -85,7 +86,7 @@ func (a *Archive) ReadPublicationFile(ctx context.Context, key string, p *storag
 	return model.Errorf(model.CodeConflict, "the file of publication %s cannot be read (%s); check that all nodes share that destination, or publish the file again", p.Name, ViewerMessage(failed))
 }
 
-// consume passes the export to use, and closes the file.
+// consume passes the uncompressed export in the temporary file s to use, and closes the file.
 func (s spooled) consume(use func(export io.Reader) error) error {
 	defer s.close()
 	return s.unpack(use)
@@ -104,8 +105,8 @@ func (s spooled) unpack(use func(export io.Reader) error) error {
 	return use(export)
 }
 
-// NewestPublicationFile returns p at the version of the newest file that any destination has. That file may have been
-// stored without ever being published.
+// NewestPublicationFile returns p at the version of the newest file that any destination has. That file may come from
+// an upload that was stored, but never became the publication's current version.
 func (a *Archive) NewestPublicationFile(ctx context.Context, key string, p *storage.Publication) *storage.Publication {
 	folder, _ := placeOfPublished(key, p)
 	for _, d := range a.Destinations {
@@ -156,10 +157,10 @@ func (a *Archive) countPublished(ctx context.Context, key, cluster string) (coun
 	return count, err
 }
 
-// PinIfEmptied pins a cluster's earlier backups if its volume has lost most of their objects, just as a new backup
-// would. Call it before the first delivery of a publication to a volume, because the delivered objects could hide that
-// the disk was lost. count returns the volume's number of objects, and is called only if the cluster has backups.
-// Success at one destination is enough.
+// PinIfEmptied pins a cluster's earlier backups, which protects them from removal, if its volume has lost most of their
+// objects. Creating a new backup would do the same. Call it before the first delivery of a publication to a volume,
+// because the delivered objects could hide that the disk was lost. count returns the volume's number of objects, and is
+// called only if the cluster has backups. Success at one destination is enough.
 func (a *Archive) PinIfEmptied(ctx context.Context, s *Subject, cluster string, count func() (int, error)) (failed error) {
 	var pinned []Backup
 	var now Backup

@@ -23,7 +23,8 @@ type report struct {
 // large fleet, some site has always just been backed up, so the numbers change constantly.
 const reportsPerInterval = 24
 
-// publish passes a new report on to the dispatcher.
+// publish computes a new report. If the report should replace the stored one, publish notifies the dispatcher, the part
+// of the leader that writes the deployment's status.
 func (k *keeper) publish() {
 	s := k.subject.Load()
 	k.publishFailures(s)
@@ -37,8 +38,9 @@ func (k *keeper) publish() {
 	switch {
 	case next == k.report:
 	case !k.listed && time.Since(k.began) < listTimeout, !k.listed && !model.BackupNeedsAttention(next.condition.Reason):
-		// Keep the stored status until the first listing ends, because it knows more than this leader does. Replace it
-		// only if the listing has exceeded its timeout and the backups need attention.
+		// Keep the stored status until this leader has finished its first listing of the backups, because until then
+		// the stored status is more accurate. Replace it only if the listing has exceeded its timeout and the backups
+		// need attention.
 	case next.condition == k.report.condition && len(k.series) > 1 && time.Now().Before(k.quietUntil):
 	default:
 		k.quietUntil = time.Now().Add(s.interval() / reportsPerInterval)

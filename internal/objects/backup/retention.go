@@ -17,8 +17,9 @@ import (
 func (b Backup) isAside() bool { return b.Damaged || b.Replaced }
 
 // lacksMostOf reports whether b has fewer than half the objects of the earlier backup old, counted with or without
-// published objects. The same number of published objects is subtracted from both counts, because old may have got
-// those objects from an import.
+// published objects (those that come from a publication, a file of objects that is delivered to sites). The same number
+// of published objects is subtracted from both counts, because old may have got those objects from an import before
+// they were published.
 func (b *Backup) lacksMostOf(old *Backup) bool {
 	published := max(b.Published, old.Published)
 	return 2*b.Objects < old.Objects || 2*max(0, b.Objects-published) < old.Objects-published
@@ -128,8 +129,9 @@ func pinWarning(b Backup, pinned []Backup) string {
 	return fmt.Sprintf("backup %s%s %s, so %s will be kept until an admin removes the pin", b.ID, ofCluster(b.Cluster), cause, strings.Join(names, " and "))
 }
 
-// rejectionsKept is the number of most recently rejected releases (counted by distinct content) for which a folder
-// keeps the preceding backup, regardless of the retention policy.
+// rejectionsKept limits for how many rejected releases a folder keeps the backup from just before the release,
+// regardless of the retention policy. A release here is the rollout of a revision. The most recent ones count, and
+// releases with the same content count once.
 const rejectionsKept = 3
 
 // beforeRejections returns the backups that retention must keep because a release was rejected, keyed by the release's

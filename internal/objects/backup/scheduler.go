@@ -30,7 +30,7 @@ type Deps struct {
 	// busy with another transfer.
 	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, to objects.Output) (int, error)
 	// ReadChanges reads the changed objects of one cluster. WriteMarker returns the marker that a site last reported
-	// for a claim, and the time of that report. The marker changes whenever the data grid writes.
+	// for a PersistentVolumeClaim, and the time of that report. The marker changes whenever the data grid writes.
 	ReadChanges func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
 	WriteMarker func(cluster, claim string) (written string, at time.Time)
 	// IsOffline reports whether a cluster is known not to answer.
@@ -46,10 +46,11 @@ type Deps struct {
 type Scheduler struct {
 	deps                                      Deps
 	backingUp, beforeChange, listing, reading objects.Semaphore
-	// sharedBefore has the keys of the deployments whose shared objects are being backed up before a change.
+	// sharedBefore has the keys of the deployments whose objects all clusters share, and are being backed up right now
+	// because a cluster is about to get a new revision.
 	sharedBefore      sync.Map
 	succeeded, failed *metrics.Counter
-	// mu guards keepers and their reports.
+	// mu guards keepers and their reports. A keeper is the goroutine that schedules one deployment's backups.
 	mu      sync.Mutex
 	keepers map[string]*keeper
 }
@@ -99,8 +100,8 @@ func (s *Scheduler) overdue() (count float64) {
 	return count
 }
 
-// writeLags writes a gauge for each site: how far the collection of changes lags behind, for the site's worst
-// deployment.
+// writeLags writes a gauge for each site: how far the collection of changed objects between backups lags behind, for
+// the deployment that lags most at that site.
 func (s *Scheduler) writeLags(w io.Writer) {
 	oldest := map[string]time.Time{}
 	s.mu.Lock()

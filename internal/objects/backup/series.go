@@ -27,8 +27,9 @@ type series struct {
 	// failures counts the failed attempts since the last success, and failure is the last one's cause.
 	failures int
 	failure  error
-	// toDecide is the unit's EmptiedAt if a new backup is needed to check the empty volume for lost data, and 0
-	// otherwise. triedFor is the value of toDecide for which an attempt last succeeded.
+	// toDecide is set if the unit's volume was found empty, and a new backup is needed to check whether data was lost.
+	// It then equals UnitStatus.EmptiedAt, and is 0 otherwise. triedFor is the value of toDecide for which an attempt
+	// last succeeded.
 	toDecide, triedFor int64
 }
 
@@ -44,13 +45,14 @@ type listingSummary struct {
 	// notBefore is the earliest time for the first backup. It is set if an earlier deployment with the same key has
 	// left backups.
 	notBefore time.Time
-	// pinned is the id of the newest pinned backup that is newer than the last recorded data loss, or "".
+	// pinned is the id of the newest pinned backup (one that is protected from removal), or "". It ignores backups that
+	// are not newer than the last backup that is marked as holding lost data.
 	pinned string
 	// volume identifies the volume that newest was taken from (volumeMark.id). isOpen maps the id of each backup that
 	// is marked as a data loss to whether the loss is still open.
 	volume string
 	isOpen map[string]bool
-	// found lists the backups. It is cleared once the keeper has compared it with the previous summary.
+	// found lists the backups. It is cleared once keeper.updateSummary has compared it with the previous summary.
 	found []Backup
 }
 
@@ -76,7 +78,8 @@ func summarizeListing(s *Subject, listed time.Time, found []Backup) listingSumma
 		case b.Replaced:
 			// Ignore a backup of objects that a restore replaced, because those objects are no longer served.
 		case b.Merged:
-			// Ignore a merged backup, because it does not show that full backups work.
+			// Ignore a merged backup, which was built from an earlier backup and the changes since, because it does not
+			// show that full backups work.
 		case b.Damaged:
 			sum.scheduled = time.Time{} // a new one is due, unless a later one is there
 		case b.Requested:

@@ -41,8 +41,8 @@ type SharedDestinationCheck struct {
 	seen []string
 }
 
-// ProblemReason returns the reason why the default backups cannot begin: there is no destination, or not all nodes were
-// seen there. Otherwise it returns "". The dispatcher calls it.
+// ProblemReason returns the reason why the default backups (those of deployments that configure none) cannot begin:
+// there is no destination, or not all nodes were seen there. Otherwise it returns "". The dispatcher calls it.
 func (s *SharedDestinationCheck) ProblemReason() string {
 	switch {
 	case s.Archive.CheckConfigured() != nil:
@@ -82,7 +82,8 @@ func (s *SharedDestinationCheck) Run(ctx context.Context) {
 }
 
 // writeAndListNodeFiles writes this node's file if it is missing, and records which nodes have files. It checks only
-// the last destination, because that destination receives the collected changes and is enough for a restore.
+// the last destination, because that destination also receives the changed objects that are collected between backups,
+// and is enough for a restore.
 func (s *SharedDestinationCheck) writeAndListNodeFiles(ctx context.Context) error {
 	const text = "The node with this id sees this destination.\n"
 	place := feedPlace{s.Archive, s.Archive.Destinations[len(s.Archive.Destinations)-1], nodesFolder}

@@ -89,8 +89,8 @@ func readSubject(r storage.Reader, key string) (s Subject, _ error) {
 	return s, err
 }
 
-// readRestored returns the last restore of each cluster. It leaves out a cluster whose restore is still using the
-// network link, or whose data grid has not started again yet.
+// readRestored returns the last restore of each cluster. It leaves out a cluster whose restore is still transferring
+// objects over the cluster's network link, or whose data grid has not started again yet.
 func (s *Subject) readRestored(r storage.Reader) (map[string]model.RestoreSwitch, error) {
 	records, err := storage.ObjectRestores(r, s.Key, true)
 	restored := map[string]model.RestoreSwitch{}
@@ -142,9 +142,9 @@ func (s *Subject) Clusters() []string {
 	return slices.Compact(clusters)
 }
 
-// scheduledClusters returns the subset of Clusters that the leader backs up on schedule. If the deployment only gets
-// the default backups, clusters without a guard are left out, because reading through the data grid's API can stall the
-// class.
+// scheduledClusters returns the subset of Clusters that the leader backs up on schedule. If the deployment configures
+// no backups and only gets the default ones, clusters without a guard (a sidecar that reads the data grid's files) are
+// left out, because reading through the data grid's API can stall the class.
 func (s *Subject) scheduledClusters() []string {
 	if !s.IsBackedUpByDefault() {
 		return s.Clusters()
@@ -158,7 +158,7 @@ func (s *Subject) scheduledClusters() []string {
 	return slices.DeleteFunc(s.Clusters(), func(cluster string) bool { return !guarded[cluster] })
 }
 
-// unguarded returns the clusters that the default backups skip because their running unit has no guard.
+// unguarded returns the clusters that the default backups skip because their running unit has no guard sidecar.
 func (s *Subject) unguarded() (clusters []string) {
 	for i := range s.Units {
 		if s.Units[i].NotBackedUp == model.ReasonBackupNeedsGuard {

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// pollsPerFile is how many times per feed file the collector checks which sites have reported writes. The check
-	// reads only memory.
+	// pollsPerFile is how many times per Deps.FileInterval the collector checks which sites have reported writes. The
+	// check reads only memory. The collector reads each site's changed objects, and stores them in the feed, a folder
+	// of files at a backup destination.
 	pollsPerFile = 12
 	// pruneEvery is the time between two removals of expired feed files. compareEvery is the time between two checks of
 	// a site's changes against its backups.
@@ -34,7 +35,7 @@ const (
 	// is reported as lagging.
 	maxMissedReads = 3
 	// The pause after a failure starts at one poll interval and doubles up to maxRetryDelay. If the site has no guard
-	// that can read changes, the pause is unsupportedRetryDelay.
+	// (a sidecar in the data grid's pod) that can read changes, the pause is unsupportedRetryDelay.
 	maxRetryDelay, unsupportedRetryDelay = 5 * time.Minute, time.Hour
 )
 
@@ -48,14 +49,15 @@ type Deps struct {
 	FileInterval time.Duration
 	Subject      func() *Subject
 	IsOffline    func(cluster string) bool
-	// WriteMarker returns the marker that a site last reported for a claim, and the time of that report. The marker
-	// changes whenever the data grid writes.
+	// WriteMarker returns the marker that a site last reported for a PersistentVolumeClaim, and the time of that
+	// report. The marker changes whenever the data grid writes.
 	WriteMarker func(cluster, claim string) (written string, at time.Time)
-	// ReadSemaphore limits the concurrent reads of changes. BackupSemaphore limits the steps that begin and finalize
-	// epochs, which work with backups.
+	// ReadSemaphore limits the concurrent reads of changes. BackupSemaphore limits the steps that work with backups:
+	// those that begin or finalize an epoch (one unbroken write history of a site's volume).
 	ReadSemaphore, BackupSemaphore objects.Semaphore
-	// ClustersWithFinalBackup returns the clusters that may have got the final backup of an epoch since the previous
-	// call.
+	// ClustersWithFinalBackup returns the clusters for which, since the previous call, a backup with the last writes of
+	// an epoch may have been made. That happens when a restore replaces the objects, or when the unit leaves the
+	// cluster.
 	ClustersWithFinalBackup func() []string
 	// OnLossCheckDone is called when all ended epochs of a site have been checked for lost data. It is called before
 	// ReportStatus reports that result.
@@ -94,8 +96,9 @@ type Backups interface {
 }
 
 // collector writes the change feed of one deployment. Only the goroutine of Collect uses its fields, unless a field's
-// comment says otherwise. It updates a site's record together with pending, the reads that await writing, so sites.json
-// never claims more changes than the files contain.
+// comment says otherwise. pending holds the changes that were read but are not yet in a file. The collector updates a
+// site's record together with pending, so the feed's index file, sites.json, never claims more changes than the files
+// contain.
 type collector struct {
 	deps Deps
 	// folder identifies the feed that sites and pending belong to.
@@ -118,8 +121,8 @@ type collector struct {
 // source is the collector's state for one site.
 type source struct {
 	SiteRecord
-	// written (the write marker) and volumeID come from the report that the guard sent before the last read of changes.
-	// readAt is when that read began.
+	// written (see Deps.WriteMarker) and volumeID come from the report that the site's guard sidecar sent before the
+	// last read of changes. readAt is when that read began.
 	written, volumeID string
 	readAt            time.Time
 	grid              objects.CachedGrid

@@ -77,8 +77,9 @@ func (f Feed) putFile(ctx context.Context, suffix string, write func(io.Writer) 
 	return f.Storage.PutCompressed(ctx, path.Join(now.Format(time.DateOnly), id+suffix+destination.ExportSuffix), feedName, write)
 }
 
-// PutFullBackup adds all objects of a backup to the feed, in a file of their own. each iterates over the objects. Their
-// lines get the sequence numbers of at, a position that the backup has reached.
+// PutFullBackup adds all objects of a backup to the feed, in a file of their own. This happens at the start or the end
+// of an epoch (one unbroken write history of a site's volume). each iterates over the objects. Their lines get the
+// sequence numbers of at, a position in that history that the backup has reached.
 func (f Feed) PutFullBackup(ctx context.Context, site string, at objects.Position, each func(visit func(model.Object) error) error) error {
 	now := time.Now()
 	return f.putFile(ctx, "@"+site+wholeSuffix, func(w io.Writer) error {

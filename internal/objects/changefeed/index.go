@@ -12,7 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Index is the content of sites.json, which records how far each site's changes are stored.
+// Index is the content of sites.json, which records how far each site's changed objects are stored in the feed (the
+// folder with a deployment's collected changes).
 type Index struct {
 	Format int                   `json:"format"`
 	Sites  map[string]SiteRecord `json:"sites"`

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// Status is what a collector knows of its sites.
+// Status says how far a collector has got with storing the changed objects of each of a deployment's sites.
 type Status struct {
 	// SavedUntil maps each site to the time up to which its changes are stored. If none are stored yet, the time is
 	// when the collector first saw the site.
 	SavedUntil map[string]time.Time
 	// LagReasons maps each lagging site to a message that says why its changes are not collected.
 	LagReasons map[string]string
-	// LossCheckedVolumes maps each site to the id of the volume that was read last. The id is "" while it is unknown
-	// whether data was lost before that volume. Sites whose changes can't be collected have no entry.
+	// LossCheckedVolumes maps each site to the id of the volume whose changes were read last. The id is "" until the
+	// leader knows whether that volume replaced another one, and whether data was lost by that. Sites whose changes
+	// can't be collected have no entry.
 	LossCheckedVolumes map[string]string
 }
 
@@ -61,8 +62,8 @@ func (site *source) noteLink(runs, isOnline bool) {
 	}
 }
 
-// decidedVolume returns the id of the volume that was read last, or "" while it is unknown whether data was lost before
-// that volume.
+// decidedVolume returns the id of the volume whose changes were read last. It returns "" until the leader knows whether
+// that volume replaced another one, and whether data was lost by that.
 func (site *source) decidedVolume() string {
 	if site.Epoch == "" || site.HasPendingLossCheck() {
 		return ""

@@ -17,7 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lineHead holds the JSON members that precede the object's own members in each line of a feed file, in this order.
+// lineHead holds the JSON members that precede the object's own members in each line of a feed file, in this order. A
+// feed file stores changed objects that were collected from sites, one per line.
 type lineHead struct {
 	Site    string    `json:"site"`
 	Time    time.Time `json:"time"`
@@ -81,9 +82,9 @@ func scanLines(file io.Reader, visit func(site string, line []byte) error) error
 	return nil
 }
 
-// readChanges returns the changes in a feed file that belong to the given site and epoch. If until is not zero, it
-// keeps only the shard and the sequence numbers of changes read after until, and drops their objects. shared is a cache
-// of unpacked files, and may be nil.
+// readChanges returns the changes in a feed file that belong to the given site and epoch (one unbroken write history of
+// the site's volume). If until is not zero, a change that was read after until is returned without its object, with
+// only its shard and sequence numbers. shared is a cache of unpacked files, and may be nil.
 func (f Feed) readChanges(ctx context.Context, shared *split, name, site, epoch string, until time.Time) (changes []objects.Change, _ error) {
 	size := 0
 	add := func(of string, line []byte) error {

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// filesAtOnce is how many feed files a merge reads in parallel, to hide the round trips to S3. A day has 1,440
-	// files.
+	// filesAtOnce is how many files of the feed (the stored changes of a deployment's objects) a merge reads in
+	// parallel, to hide the round trips to S3. A day has 1,440 files.
 	filesAtOnce = 8
 	// maxMergedBytes limits the memory of a merge, which holds every changed object. On each node, only one merge at a
 	// time may exceed smallMergeBytes or read large files.
@@ -60,8 +60,9 @@ type Base struct {
 	CreatedAt time.Time
 }
 
-// Begin starts a merge of the changes after base, up to until, or of all changes if until is zero. record is the feed's
-// record of the base's epoch. The caller must call End on the result.
+// Begin starts a merge of the changes after base, up to until, or of all changes if until is zero. record says how far
+// the feed has the changes of the base's epoch (one unbroken write history of the site's volume). The caller must call
+// End on the result.
 func (all *MergeCoordinator) Begin(f Feed, base Base, record EpochRecord, until time.Time) *Merge {
 	return &Merge{
 		all: all, feed: f, base: base, record: record, until: until,
@@ -91,8 +92,9 @@ type Merge struct {
 	Changes map[Address]objects.Change
 	bytes   int
 	damaged []string
-	// lastRead is the time of the last read up to until, or the base's time if there is none. next is a change from the
-	// read after until that covers the earliest writes; Outage uses it.
+	// lastRead is the time of the last read of the site's changes that is not after until, or the base's time if there
+	// is none. next is one change from the first read after until, meaning the read with the earliest PreviousReadAt.
+	// Outage uses both.
 	lastRead time.Time
 	next     objects.Change
 }
@@ -111,8 +113,8 @@ func (m *Merge) Gather(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Stop early only if until is within the feed's record. Otherwise read all files, because the newest ones may
-	// contain more than the record says.
+	// Stop early only if the feed's record says that the changes are complete up to until. Otherwise read all files,
+	// because the newest ones may contain more than the record says.
 	endsEarly := !m.until.IsZero() && !m.until.After(m.record.CompleteUntil)
 	if err := m.readUntil(ctx, names, func() bool { return endsEarly && isWhole() }); err != nil || isWhole() {
 		return err

@@ -9,9 +9,10 @@ import (
 	"unique"
 )
 
-// Each periodic feed file has the lines of all sites. If the merge of every site in a fleet unpacked all files, the
-// work would grow with the square of the number of sites. So once a second site is merged, the node caches the unpacked
-// lines in a temporary file, and records where each site's lines are. This cache is called a split.
+// A feed stores the changed objects of a deployment, and a merge reads one site's changes from it. Each periodic feed
+// file has the lines of all sites. If the merge of every site in a fleet unpacked all files, the work would grow with
+// the square of the number of sites. So once a second site is merged, the node caches the unpacked lines in a temporary
+// file, and records where each site's lines are. This cache is called a split.
 
 // splitLife is how long a node keeps a feed's cached lines after their last use.
 const splitLife = 5 * time.Minute

@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Step is one piece of a collector's work for one site: reading changes, beginning an epoch, or finalizing ended
-// epochs. If the step succeeds, the epochs in Record replace those in the site's record.
+// Step is one piece of a collector's work for one site: reading its changed objects, beginning an epoch (one unbroken
+// write history of the site's volume), or finalizing ended epochs. If the step succeeds, the epochs in Record replace
+// those in the site's record.
 type Step struct {
 	Cluster string
 	Record  SiteRecord
@@ -22,7 +23,7 @@ type Step struct {
 	OnSlow func()
 	// RetiredSites lists the sites that no longer have a unit of the deployment. It is set only for Backups.BeginEpoch.
 	RetiredSites []string
-	// VolumeID is the volume id from the guard's last answer.
+	// VolumeID is the volume id from the last answer of the site's guard (a sidecar in the data grid's pod).
 	VolumeID string
 	// NeedsFinalizing means that Backups.FinalizeEpochs has more work to do. AwaitsRestore means that this work must
 	// wait for a restore.
@@ -30,8 +31,9 @@ type Step struct {
 
 	subject      *Subject
 	isFinalizing bool
-	// lines holds the changes that go into the next periodic file of all sites. grid, readAt and written are the new
-	// values for the source fields of the same names, after the step has contacted the guard.
+	// lines holds the changes that go into the next periodic file, which all sites share. The step sets grid, readAt
+	// and written when it contacts the guard; the collector then copies them to the fields of the same names in its
+	// source for the site.
 	lines   []byte
 	grid    objects.CachedGrid
 	readAt  time.Time
@@ -132,8 +134,9 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 	}
 }
 
-// hasNews reports whether the site's changes must be read, given the write marker and the time of the site's last
-// report. If the report shows no new writes, hasNews advances CompleteUntil to the report's time.
+// hasNews reports whether the site's changes must be read. written is the marker in the site's last report, which
+// changes whenever the data grid writes, and at is the time of that report. If the report shows no new writes, hasNews
+// advances CompleteUntil to at.
 func (site *source) hasNews(written string, at time.Time) bool {
 	switch {
 	case site.readAt.IsZero(), site.failures > 0:

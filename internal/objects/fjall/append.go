@@ -56,7 +56,7 @@ func Append(ctx context.Context, dir string, each func(put func(key, value []byt
 		return err
 	}
 	// Add an empty journal at the end. When fjall opens the database, it flushes all journals but the last into tables,
-	// so the new records then take no space in its memory or in our journal index.
+	// so the new records then take no space in fjall's memory, or in the index of journals that a Snapshot builds.
 	return addJournal(dir, last+2, func(io.Writer) error { return nil })
 }
 

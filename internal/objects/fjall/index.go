@@ -122,9 +122,9 @@ func (x *indexer) index(ctx context.Context, j *journal) error {
 func (x *indexer) sorted(r run, isFirst bool) run {
 	r.entries, r.keys = slices.Clone(r.entries), slices.Clone(r.keys)
 	if first := r.entries[0].sequence; isFirst {
-		// The first batch has no predecessor to check its sequence number against, and a corrupted number that is too
-		// low would hide the batch. So derive its number from the next batch. If a table already has the batch, this
-		// only repeats the same write.
+		// The first batch of a journal has no predecessor to check its sequence number against, and a corrupted number
+		// that is too low would make the batch look as if it were already in a table. So derive its number from the
+		// next batch. If a table does have the batch, this only repeats the same write.
 		count, sequence := len(r.entries), max(first, x.unflushed)
 		if next := slices.IndexFunc(r.entries, func(e entry) bool { return e.sequence != first }); next > 0 {
 			count, sequence = next, r.entries[next].sequence-1

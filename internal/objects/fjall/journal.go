@@ -146,7 +146,7 @@ func (j *journalReader) awaitEnd(ctx context.Context) (bool, error) {
 	}
 }
 
-// take reads the batch at the present offset, if a whole one is there.
+// take reads the batch at the current offset, if a complete batch is there.
 func (j *journalReader) take() (bool, error) {
 	for {
 		had := len(j.unread)
@@ -159,8 +159,8 @@ func (j *journalReader) take() (bool, error) {
 	}
 }
 
-// parse parses and consumes the batch at the start of the unread bytes. It is a hot path, which every read of changes
-// runs for every batch, so it uses fixed offsets and copies no item.
+// parse parses and consumes the batch at the start of the unread bytes. It is a hot path, because it runs for every
+// batch each time a site's changed objects are collected. So it uses fixed offsets and copies no item.
 func (j *journalReader) parse() (ok, isShort bool) {
 	b, le := j.unread, binary.LittleEndian
 	j.hasSum = false

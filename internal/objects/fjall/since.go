@@ -7,9 +7,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A reader of changes needs all records of a few groups of keys, but learns which groups only after it has read the
-// journals to their end. So Open indexes only the new records, and keeps a small trace of each older record.
-// IndexGroups then rereads only the older records that belong to the wanted groups.
+// A caller that looks for changed objects needs all records of a few groups of keys (such as the keys of one object),
+// but learns which groups only after it has read the journals to their end. So Open indexes only the new records, and
+// keeps a small trace of each older record. IndexGroups then rereads only the older records that belong to the wanted
+// groups.
 
 // SinceFilter makes Open index only the journal records whose sequence number is at least Sequence.
 type SinceFilter struct {

@@ -12,7 +12,8 @@ import (
 	"strings"
 )
 
-// openAttempts is how often Open begins again because the writer has replaced files.
+// openAttempts is the maximum number of attempts that Open makes. It starts over if the process that writes the
+// database has replaced files meanwhile.
 const openAttempts = 10
 
 // Options holds the options of Open.

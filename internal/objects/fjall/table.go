@@ -9,7 +9,8 @@ import (
 // table is an open file of sorted records. It never changes.
 type table struct {
 	file *os.File
-	// index leads to the blocks of data, or to further indexes if isPartitioned.
+	// index locates the table's top-level index block. That block points to the data blocks or, if isPartitioned, to
+	// further index blocks.
 	index                             extent
 	isPartitioned                     bool
 	dataCompression, indexCompression uint64

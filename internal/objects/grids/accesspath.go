@@ -13,11 +13,12 @@ import (
 )
 
 // A node can access the objects of a data grid in two ways, and this file chooses between them. The preferred way is
-// through the guard, which reads the data grid's files, and writes by calling the data grid on the pod's loopback
-// address. Without a guard, the node calls the data grid's API for each object, and the time for a listing grows with
-// the square of the number of objects.
+// through the guard, a sidecar in the data grid's pod. The guard reads the data grid's files, and writes by calling the
+// data grid on the pod's loopback address. Without a guard, the node calls the data grid's API for each object, and the
+// time for a listing grows with the square of the number of objects.
 
-// smallVolume is the size up to which a listing through the data grid does little harm: about 20,000 small objects.
+// smallVolume is the size of a volume's data, in bytes, up to which a listing through the data grid's API does little
+// harm: about 20,000 small objects.
 const smallVolume = 16 << 20
 
 // way records how a request accesses one data grid: through its guard, or through its API.
@@ -29,7 +30,8 @@ type way struct {
 	wasFull, servesObjects bool
 	held                   int64
 	ledger, written        string
-	// volumeID is also set if the guard serves no objects.
+	// volumeID is the id of the data grid's volume. Unlike the fields above, it is set even if the guard serves no
+	// objects.
 	volumeID string
 }
 

@@ -18,7 +18,7 @@ func (s *Service) AddMissingEntries(ctx context.Context, t Target, each func(vis
 		return err
 	}
 	defer m.Close()
-	// There is no caller whose permissions could be checked, so the error must not name another project.
+	// This work runs for no API caller whose permissions could be checked, so the error must not name another project.
 	if err := CheckCollections(ctx, s.store, func(string) bool { return false }, &t.Deployment, CollectionNames(m.Collections)); err != nil {
 		return err
 	}
@@ -43,9 +43,9 @@ func (s *Service) AddMissingEntries(ctx context.Context, t Target, each func(vis
 	return nil
 }
 
-// add first imports the objects that the site does not have at all, through the guard if there is one. A guard cannot
-// add entries to an existing object without replacing the others, so the remaining objects are completed through the
-// data grid's API.
+// add first imports the objects that the site does not have at all, through the guard (a sidecar in the data grid's
+// pod) if there is one. A guard cannot add entries to an existing object without replacing the object's other entries,
+// so the remaining objects are completed through the data grid's API.
 func (h *ShardHandle) add(ctx context.Context, batch []model.Object) (written int, _ error) {
 	whole, err := h.Import(ctx, slices.Clone(batch), false)
 	differs := map[string]bool{}

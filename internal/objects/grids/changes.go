@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReadChanges reads the changed objects of a cluster through its guard. It does not count against the concurrency
-// limits of API requests.
+// ReadChanges reads the changed objects of a cluster through its guard (a sidecar in the data grid's pod). It does not
+// count against the concurrency limits of API requests.
 func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []model.UnitStatus, cluster string, read *objects.ChangeRead) (err error) {
 	unit, err := ServingUnit(d.Key, UnitsToBackUp(all, cluster), cluster)
 	if err != nil || unit.Volume == nil {
@@ -26,7 +26,7 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 	} else if err := m.find(ctx); err != nil {
 		return err
 	}
-	// There is no caller whose permissions could be checked, so the error must not name another project.
+	// This work runs for no API caller whose permissions could be checked, so the error must not name another project.
 	if err := CheckCollections(ctx, s.store, func(string) bool { return false }, d, CollectionNames(m.Collections)); err != nil {
 		return err
 	}

@@ -87,8 +87,9 @@ func (m *Map) OmittedClustersWarning() string {
 	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
 }
 
-// WriteExport writes the objects of shards to file, but not the final count line. It calls before ahead of each object.
-// It returns nil only if it has written every object whose id has the file's prefix.
+// WriteExport writes the objects of shards to file, but not the export's final line with the object count. The callback
+// before is called ahead of each object. WriteExport returns nil only if it has written every object whose id begins
+// with file.Prefix().
 func (m *Map) WriteExport(ctx context.Context, shards []*ShardHandle, file *objects.Writer, before func() error) error {
 	flushed, progress := time.Now(), wait.Progress(ctx)
 	add := func(write func() error) error {
@@ -129,8 +130,8 @@ func (m *Map) WriteExport(ctx context.Context, shards []*ShardHandle, file *obje
 	return cmp.Or(m.CheckNotRestarted(ctx), exporter.Err())
 }
 
-// guardedExport prepares an export of shards through their guards. It fetches the earlier exports, from which unchanged
-// lines are copied, only if at least one shard has a guard.
+// guardedExport prepares an export of shards through their guards (sidecars in the data grids' pods). Such an export
+// can copy unchanged lines from earlier exports. guardedExport fetches those only if at least one shard has a guard.
 func (m *Map) guardedExport(ctx context.Context, shards []*ShardHandle) *guarded.Export {
 	e := &guarded.Export{Spool: m.output.Spool, ReserveMemory: m.LargePermit.admit}
 	for _, h := range shards {
@@ -184,7 +185,8 @@ func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all 
 		err = s.beginTransfer(ctx, m, &siteHolder{yield})
 	}
 	if err == nil {
-		// There is no caller whose permissions could be checked, so the error must not name another project.
+		// This work runs for no API caller whose permissions could be checked, so the error must not name another
+		// project.
 		err = CheckCollections(ctx, s.store, func(string) bool { return false }, d, CollectionNames(m.Collections))
 	}
 	if err != nil {

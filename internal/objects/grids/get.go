@@ -8,8 +8,8 @@ import (
 )
 
 // Get reads one object from the preferred data grid that holds the shard. It returns the object with exactly this id,
-// or else the object with the id in lower case. Reading an object with an ordinary id needs no guard, so it works while
-// the guard is down or a file is damaged.
+// or else the object with the id in lower case. An id that the data grid's API accepts unchanged is read without the
+// guard sidecar, so that works while the guard is down or a file is damaged.
 func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Object, found bool, err error) {
 	holders, err := m.holders(name.Collection, name.Partition)
 	if err != nil {
@@ -38,7 +38,8 @@ func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Objec
 	return o, found, err
 }
 
-// getFromFiles finds nothing unless the data grid has a guard that serves objects.
+// getFromFiles reads the object with exactly this id from the data grid's files, by asking the guard (a sidecar in the
+// data grid's pod). It finds nothing unless there is a guard that serves objects.
 func (m *Map) getFromFiles(ctx context.Context, g *Grid, name ShardName, id string) (model.Object, bool, error) {
 	if err := m.chooseWay(ctx, g); err != nil || !g.servesObjects {
 		return model.Object{}, false, err

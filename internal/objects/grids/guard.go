@@ -7,12 +7,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GuardSession is the leader's session with the guard of one unit. The caller must close its Map.
+// GuardSession is the leader's session with the guard of one unit, which is a sidecar in the data grid's pod. The
+// caller must close the embedded Map.
 type GuardSession struct {
 	*Map
 	Client *guarded.Client
-	// Shards lists the data grid's shards. Ledger is the volume's record of delivered publications (see
-	// guarded.Ledger), as the guard reported it.
+	// Shards lists the data grid's shards. Ledger is the volume's record of the publications (files of objects) that
+	// were delivered to it, as the guard reported it; see guarded.Ledger.
 	Shards map[ShardName]guarded.Shard
 	Ledger string
 }
@@ -24,7 +25,7 @@ func (s *Service) ConnectToGuard(ctx context.Context, d *model.Deployment, unit 
 	if err := m.find(ctx); err != nil {
 		return nil, err
 	}
-	// There is no caller whose permissions could be checked, so the error must not name another project.
+	// This work runs for no API caller whose permissions could be checked, so the error must not name another project.
 	if err := CheckCollections(ctx, s.store, func(string) bool { return false }, d, CollectionNames(m.Collections)); err != nil {
 		return nil, err
 	}

@@ -28,9 +28,10 @@ func (s *Service) OpenIsolated(ctx context.Context, key string, grid model.Runni
 }
 
 // LoadExport writes the objects of an export to the isolated data grid of a restore, and returns their digest. It calls
-// written with the number of objects in each batch. If it is repeated after an interruption, a guard gets only the
-// batches that differ. The error code invalid means that the export does not fit the data grid. spools is true if the
-// guard has spooled some objects on the volume, because the data grid's API cannot write them.
+// written with the number of objects in each batch. If it is repeated after an interruption and the data grid has a
+// guard (a sidecar in its pod), only the batches that differ are sent. The error code invalid means that the export
+// does not fit the data grid. spools is true if the guard has put some objects in a temporary area of the volume,
+// because the data grid's API cannot write them.
 func (m *Map) LoadExport(ctx context.Context, export io.Reader, written func(count int)) (_ objects.Digest, spools bool, _ error) {
 	var h *ShardHandle
 	mayHave := false
@@ -72,8 +73,9 @@ func (m *Map) LoadExport(ctx context.Context, export io.Reader, written func(cou
 	return all, m.needsGuard, err
 }
 
-// RequireGuard makes the Map reach the isolated data grid only through its guard, and fails if no suitable guard runs.
-// This is needed for objects that the data grid's API cannot read or write, which the guard spools on the volume.
+// RequireGuard makes the Map reach the isolated data grid only through its guard sidecar, and fails if no suitable
+// guard runs. This is needed for objects that the data grid's API cannot read or write, which the guard keeps in a
+// temporary area of the volume.
 func (m *Map) RequireGuard(ctx context.Context) error {
 	g := m.grids[0]
 	m.needsGuard = true
@@ -90,7 +92,7 @@ var errNoSpool = model.Errorf(model.CodeInvalid, "the backup has ids or large en
 	"upgrade the agent and run oprc-pm rollout restart, or bring the other objects back with oprc-pm objects import --from-backup")
 
 // Digest returns the digest of all objects in the isolated data grid of a restore. It reports progress by calling
-// counted with the number of further objects.
+// counted with the number of objects since the previous call.
 func (m *Map) Digest(ctx context.Context, counted func(count int)) (all objects.Digest, _ error) {
 	exporter := objects.NewExporter(func(o model.Object) error {
 		defer m.LargePermit.Release()

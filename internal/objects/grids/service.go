@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Kubernetes finds the data grids of units in their clusters, and connects to their shards and guards.
+// Kubernetes finds the data grids of units in their clusters, and connects to their shards and to their guards. A guard
+// is a sidecar in a data grid's pod that can transfer its objects.
 type Kubernetes interface {
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
@@ -82,8 +83,8 @@ func (s *Service) FindGrids(ctx context.Context, t Target, admit func(project st
 	return m, nil
 }
 
-// siteHolder represents a transfer that has reserved sites. yield cancels a scheduled backup, so that an API request
-// can take the site over. It is nil if the transfer is itself a request.
+// siteHolder represents a transfer that has reserved sites. If the transfer is a scheduled backup, yield cancels it, so
+// that an API request can take the site over. yield is nil for any other transfer.
 type siteHolder struct{ yield context.CancelCauseFunc }
 
 // beginTransfer prepares the sites for an export or import. Transfers through guards can share a site's link. A

@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file finds the data grids that hold the shards of a deployment. It goes by the unit records
-// and the pods that run, because the document may describe a change that still waits.
+// This file finds the data grids that hold the shards of a deployment. It relies on the unit records and the running
+// pods, because the deployment's document may describe a change that has not been rolled out yet.
 
 // Map records which data grids hold the shards of a deployment, and keeps the connections to them for one request. It
 // must be closed.
@@ -31,10 +31,11 @@ type Map struct {
 	// isIsolated is true if the Map is for the separate data grid that a restore fills. A restart of that data grid is
 	// tolerated, because the restore verifies all objects at the end.
 	isIsolated bool
-	// needsGuard is set by RequireGuard, and forbids falling back to the data grid's API.
+	// needsGuard is set by RequireGuard. It means that objects must be accessed through the guard (a sidecar in the
+	// data grid's pod), and forbids falling back to the data grid's API.
 	needsGuard bool
-	// readsChanges is true if the Map is for a read of changes. A fleet causes many such short reads, so their sessions
-	// are set up to use little memory.
+	// readsChanges is true if the Map is for a read of a site's changed objects. A fleet causes many such short reads,
+	// so their sessions with the guards are set up to use little memory.
 	readsChanges bool
 	// output holds the callbacks of the backup that uses this Map, if any.
 	output objects.Output
@@ -269,8 +270,8 @@ func (m *Map) ExplainError(ctx context.Context, err error) error {
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// Close closes the shards and the guard sessions. It releases the large-object permit, the reserved sites, and the
-// request's admission.
+// Close closes the shards and the sessions with guards. It releases the large-object permit, the sites that the
+// transfer has reserved, and the request's slot in the concurrency limits.
 func (m *Map) Close() {
 	for _, shard := range m.opened {
 		shard.Close()

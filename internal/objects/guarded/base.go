@@ -12,8 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// rangeLines is the number of export lines in one range, the unit that node and guard compare by checksum. The first
-// headBytes of a line are enough to hold the object's id, collection and partition.
+// The node and the guard (a sidecar in the data grid's pod) compare an export with an earlier one by the checksums of
+// ranges of lines. rangeLines is the number of lines in one range. The first headBytes of a line are enough to hold the
+// object's id, collection and partition.
 const rangeLines, headBytes = 1000, maxQuotedID + 2048
 
 // splitHead returns the object id of an export line, and the raw JSON members after the id that give the collection and

@@ -8,16 +8,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A guard keeps no queue of changes. It sends each object that was written after the sequence number that the node asks
-// from. An epoch note, which the guard stores on the volume, proves that the volume was not replaced or rolled back, so
-// that the sequence numbers still refer to the same writes.
+// A guard (a sidecar in the data grid's pod) keeps no queue of changes. The node names a sequence number, and the guard
+// sends each object that was written after it. The guard also stores a small record on the volume, the epoch note. That
+// note proves that the volume was not replaced or rolled back, so that the sequence numbers still refer to the same
+// writes.
 
 // note is the guard's record, on the volume, of the current epoch (one unbroken write history). Its Shards field holds
 // the highest sequence numbers that the guard has reported to a node.
 type note struct {
 	objects.Position
-	// TornIn maps each shard with a torn journal to the data grid process that kept writing after the torn batch. After
-	// a restart, the data grid drops those writes, and reuses their sequence numbers.
+	// TornIn maps each shard whose journal has a torn (partly written) batch to the data grid process that kept writing
+	// after that batch. After a restart, the data grid drops those writes, and reuses their sequence numbers.
 	TornIn map[string]string `json:"torn_in,omitempty"`
 }
 
@@ -40,8 +41,9 @@ func (j *job) writeNote(n note) error {
 	return j.source.SetEpochNote(string(text))
 }
 
-// advance stores the snapshot's position in the epoch note on the volume, and returns that position. It returns an
-// empty position if the epoch has ended. The node must not learn a position before it is stored.
+// advance stores the position of j.files, the snapshot of the shard's files, in the epoch note on the volume, and
+// returns that position. It returns an empty position if the epoch has ended. The node must not learn a position before
+// it is stored.
 func (j *job) advance(before note) (reached, error) {
 	j.noting.Lock()
 	defer j.noting.Unlock()
@@ -87,7 +89,8 @@ func (j *job) positionOfExport() reached {
 	return reached{n.Epoch, next}
 }
 
-// changes sends the position, then each object that has changed, and then an empty answer.
+// changes answers a request for changes. It sends the shard's current position, then each object that has changed, and
+// then an empty answer that marks the end.
 func (j *job) changes(ctx context.Context) (err error) {
 	before, since := j.readNote(), j.After
 	if j.Begins || before.Epoch != j.Epoch {

@@ -38,8 +38,8 @@ func (c *Client) ReadChanges(ctx context.Context, shard Shard, read *objects.Cha
 	return next, err
 }
 
-// receiveChanges calls each for every change that the guard sends, and returns their number. like is a template with
-// the fields that all these changes share.
+// receiveChanges calls each for every change that the guard (a sidecar in the data grid's pod) sends, and returns their
+// number. like is a template with the fields that all these changes share.
 func (c *Client) receiveChanges(ctx context.Context, shard Shard, like objects.Change, each func(objects.Change) error, admit func(context.Context, int) error) (count int, _ error) {
 	for last := ""; ; count++ {
 		m, err := c.wire.next(kindLine, kindDeleted, kindAnswer)

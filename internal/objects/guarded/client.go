@@ -15,12 +15,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// slowAfter is the total time that a client may wait for its guard before it calls Config.OnSlow.
+// slowAfter is the total time that a client may wait for its guard (the sidecar in a data grid's pod) before it calls
+// Config.OnSlow.
 const slowAfter = 2 * time.Second
 
 // Config holds what a Client needs. Both functions are required.
 type Config struct {
-	// Redial connects again. The client retries while the code is cluster_unavailable or cluster_timeout.
+	// Redial opens a new connection to the guard. The client keeps calling it while it fails with the error code
+	// cluster_unavailable or cluster_timeout.
 	Redial func(context.Context) (io.ReadWriteCloser, error)
 	// OnSlow is called once, from any goroutine, when the client has spent a long time (slowAfter) waiting for the
 	// site.
@@ -170,7 +172,7 @@ func (c *Client) List(ctx context.Context, shard Shard, span Span, limit int) (p
 }
 
 // Digest returns the digest of the objects in span, which the guard computes. It reports progress by calling counted
-// with the number of further objects.
+// with the number of objects since the previous call.
 func (c *Client) Digest(ctx context.Context, shard Shard, span Span, counted func(objects int)) (digest objects.Digest, _ error) {
 	err := c.do(ctx, func() error {
 		if err := c.wire.sendJSONAndFlush(kindRequest, request{Op: opDigest, Shard: shard, Span: span, Named: shard.Collection}); err != nil {
@@ -196,8 +198,8 @@ func (c *Client) Import(ctx context.Context, shard Shard, batch []model.Object, 
 	return c.write(ctx, request{Op: opImport, Shard: shard, Count: len(batch), Overwrite: overwrite}, batch)
 }
 
-// ImportUnverified has the guard run objects.ImportUnverified. If shard.Marks is true, the guard spools on the volume
-// the objects that the data grid's API cannot write.
+// ImportUnverified has the guard run objects.ImportUnverified. The guard puts the objects that the data grid's API
+// cannot write in a temporary area of the volume.
 func (c *Client) ImportUnverified(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return c.write(ctx, request{Op: opLoad, Shard: shard, Count: len(batch)}, batch)
 }

@@ -9,14 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxGroupHashes limits the hashes in the guard's answer about one group of published objects. The limit is needed
+// maxGroupHashes limits the hashes in the answer that the guard (a sidecar in the data grid's pod) gives about one
+// group of published objects. A group is a run of consecutive objects in a publication's file. The limit is needed
 // because the group's id range may also contain any number of objects that the class wrote.
 const maxGroupHashes = 8 * groupLines
 
 var errSuperseded = errors.New("the site has had a newer delivery, from another leader or another control plane")
 
-// deliveries allows only one delivery of a publication to a volume at a time, so that a deposed leader can't write
-// between the batches of its successor.
+// deliveries allows only one delivery of a publication (a file of objects that each site shall have) to a volume at a
+// time, so that a deposed leader can't write between the batches of its successor.
 type deliveries struct {
 	// busy is a one-slot semaphore that is held during each write. It also guards session, which identifies the session
 	// that began the most recent delivery.
@@ -29,8 +30,8 @@ func (d *deliveries) lock() (unlock func()) {
 	return func() { <-d.busy }
 }
 
-// changeLedger records the beginning or the end of a delivery in the volume's Ledger, and returns the new ledger as
-// text.
+// changeLedger records the beginning or the end of a delivery in the volume's Ledger, the record of the publications
+// that were delivered to it. It returns the new ledger as text.
 func (j *job) changeLedger() (string, error) {
 	defer j.deliveries.lock()()
 	ledger := ParseLedger(j.source.Ledger())

@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// groupLines is how many objects of a publication are compared with one checksum during a delivery.
+// groupLines is how many objects of a publication (a file of objects that each site shall have) are compared with one
+// checksum while the publication is delivered to a site.
 const groupLines = 50
 
 // delivery holds the request fields that are used only to deliver a publication.
@@ -22,8 +23,8 @@ type delivery struct {
 	Stamp int64       `json:"stamp,omitempty"`
 	Keep  []string    `json:"keep,omitempty"`
 	Mark  LedgerEntry `json:"mark,omitzero"`
-	// Groups lists the groups of objects that the guard compares. It compares only the entries whose keys are in Keys,
-	// which is sorted.
+	// Groups lists the groups of objects that the guard (a sidecar in the data grid's pod) compares with the stored
+	// objects. It compares only the entries whose keys are in Keys, which is sorted.
 	Keys   []string `json:"keys,omitempty"`
 	Groups []group  `json:"groups,omitempty"`
 }
@@ -59,8 +60,8 @@ func (c *Client) changeLedger(ctx context.Context, op string, d delivery) (ledge
 }
 
 // BeginDelivery starts the delivery of a publication, and ends all other deliveries to the volume. It removes all
-// entries from the volume's Ledger except those whose ids are in keep, and returns the new ledger. stamp is a fencing
-// token: the guard rejects a stamp lower than one that the volume has seen.
+// entries from the volume's Ledger (its record of delivered publications) except those whose ids are in keep, and
+// returns the new ledger. stamp is a fencing token: the guard rejects a stamp lower than one that the volume has seen.
 func (c *Client) BeginDelivery(ctx context.Context, stamp int64, keep []string) (ledger string, _ error) {
 	return c.changeLedger(ctx, opBegin, delivery{Stamp: stamp, Keep: keep})
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxUnreadableObjects is how many unreadable objects a guard may report for one shard before the export fails, so that
-// a site can't keep reporting them forever.
+// maxUnreadableObjects is how many unreadable objects a guard (a sidecar in the data grid's pod) may report for one
+// shard before the export fails, so that a site can't keep reporting them forever.
 const maxUnreadableObjects = 1000
 
 // Export is the node's side of one export. All fields but Prefix, Base and Spool are required.
@@ -35,8 +35,9 @@ type Export struct {
 	// export.
 	ReserveMemory func(ctx context.Context, bytes int) error
 
-	// The three stages of an export (checksums of ranges, hashes of lines, and copying of lines) each read the earlier
-	// exports at their own pace, so each has its own cursor.
+	// An export transfers only the lines that differ from the earlier exports in Base. Its three stages (checksums of
+	// ranges of lines, hashes of single lines, and copying of unchanged lines) each read the earlier exports at their
+	// own pace, so each has its own cursor.
 	summing, hashing, copying *baseCursor
 	position                  objects.Position
 }
@@ -100,8 +101,8 @@ func (e *Export) reach(shard Shard, at reached) {
 	}
 }
 
-// Position returns the position in the volume's write history that the finished export has reached. Its epoch is empty
-// unless all shards were in the same epoch.
+// Position returns the position in the volume's write history that the finished export has reached. Its Epoch, the id
+// of that history, is empty unless all shards reported the same one.
 func (e *Export) Position() objects.Position {
 	if len(e.position.Shards) != len(e.Shards) {
 		return objects.Position{}
@@ -129,7 +130,8 @@ type receiver struct {
 	passed int
 }
 
-// compare returns which ranges differ.
+// compare sends the guard the request, with the checksums of the id ranges of the earlier export, and returns which
+// ranges differ from the shard.
 func (r *receiver) compare() (differs []bool, _ error) {
 	if err := r.sendJSONAndFlush(kindRequest, r.request); err != nil {
 		return nil, err
@@ -213,8 +215,9 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 	}
 }
 
-// drop skips lines of the earlier export up to the index before in the current range. If id, the id of a new line, is
-// not empty, drop skips no line with a greater id. Skipped ids other than id are sampled as vanished.
+// drop skips the earlier export's lines in the current range whose index is less than before. If id, the id of a new
+// line, is not empty, drop skips no line with a greater id. A skipped id other than id belongs to an object that has
+// vanished, and is offered to the sample r.vanished, which the guard later verifies.
 func (r *receiver) drop(before int, id string) {
 	for base := r.e.copying; r.passed < before && base.peek(r.at) && (id == "" || base.id <= id); r.passed++ {
 		if base.id != id && objects.IsAddressable(base.id) {

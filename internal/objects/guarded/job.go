@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// job is the guard's work on one request.
+// job is the work that the guard (a sidecar in the data grid's pod) does for one request of a node.
 type job struct {
 	*wire
 	request
@@ -20,12 +20,13 @@ type job struct {
 	noting     *sync.Mutex
 	grid       objects.Shard
 	files      Snapshot
-	// drawn is a random sample of the ids that were read from the files, to be verified against the data grid.
+	// drawn is a random sample of the ids that were read from the data grid's files. Their objects are later compared
+	// with what the data grid's API returns.
 	drawn sample
 }
 
-// isObject reports whether the data stored under an id counts as an object for this request. A deleted id that has
-// entries again counts only if Shard.Marks is true.
+// isObject reports whether the data stored under an id counts as an object. That includes an id that was deleted and
+// has entries again.
 func (j *job) isObject(o Stored) bool { return o.Exists || o.EntryCount > 0 }
 
 func (j *job) list(ctx context.Context) error {
@@ -44,7 +45,8 @@ func (j *job) list(ctx context.Context) error {
 	return j.sendJSONAndFlush(kindAnswer, page)
 }
 
-// get answers with the line of the only id in the span, or with nothing.
+// get answers with the JSON line of the one object that the request's span selects, or with an empty line if there is
+// no such object.
 func (j *job) get(ctx context.Context) error {
 	var line []byte
 	if err := j.each(ctx, j.Span, func(o model.Object, why string) error {
@@ -59,7 +61,8 @@ func (j *job) get(ctx context.Context) error {
 	return cmp.Or(j.send(kindLine, line), j.flush())
 }
 
-// each visits the objects of a span. For one that can't be read, it passes only the id, and says why.
+// each visits the objects in a span of ids. For an object that can't be read, it passes only the id, and the reason in
+// why.
 func (j *job) each(ctx context.Context, span Span, visit func(o model.Object, why string) error) error {
 	return scan(ctx, j.files, span, func(o Stored) error {
 		err := j.read(ctx, o, visit)
@@ -149,7 +152,8 @@ func (j *job) write(ctx context.Context) (err error) {
 	return j.sendJSONAndFlush(kindAnswer, result)
 }
 
-// load writes a batch of a restore. Objects that the data grid's API cannot write are spooled on the volume instead.
+// load writes a batch of a restore. Objects that the data grid's API cannot write are put in a temporary area of the
+// volume instead (see Source.Spool).
 func (j *job) load(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	var called, spooled []model.Object
 	for _, o := range batch {

@@ -5,7 +5,8 @@ import "encoding/json"
 // maxLedger is the maximum size of an encoded Ledger, in bytes. It has room for model.MaxPublications entries.
 const maxLedger = 6 << 10
 
-// LedgerEntry records that one version of a publication has been completely delivered to a volume.
+// LedgerEntry records that one version of a publication (a file of objects that each site shall have) has been
+// completely delivered to a volume.
 type LedgerEntry struct {
 	// ID identifies the delivered version on this volume. Name is the publication's name. Stamp increases with each
 	// version and orders the versions, and Version is the number shown to users.
@@ -20,8 +21,8 @@ type LedgerEntry struct {
 	SkippedIndexes []int `json:"places,omitempty"`
 }
 
-// Ledger is a volume's record of the publications that were delivered to it. The guard reports it as
-// model.UnitDisk.Published.
+// Ledger is a volume's record of the publications that were delivered to it. The guard (a sidecar in the data grid's
+// pod) reports it as model.UnitDisk.Published.
 type Ledger struct {
 	// HighestStamp is the highest stamp with which a delivery has begun, or 0 if none has. It is a fencing token: the
 	// guard rejects a delivery with a lower stamp.

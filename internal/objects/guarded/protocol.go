@@ -1,5 +1,6 @@
-// Package guarded moves objects between a node and the guard of a volume, which reads them from the data grid's files.
-// The guard and the simulator run a [Server], and a node has a [Client] for each request. ../DESIGN.md has the steps.
+// Package guarded moves objects between a node and a guard, which is a sidecar in a data grid's pod that reads the
+// objects from the data grid's files. The guard and the simulator run a [Server], and a node has a [Client] for each
+// request. ../DESIGN.md has the steps.
 //
 // The protocol and the format of the hashed lines are frozen, because a guard may keep running after the nodes are
 // upgraded. Later releases may only add to them. A site is not trusted, so the client limits the size of everything
@@ -43,7 +44,7 @@ const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "expo
 // opChanges reads the changes of a shard.
 const opChanges = "changes"
 
-// These operations are the steps of delivering a publication.
+// These operations are the steps of delivering a publication (a file of objects that each site shall have).
 const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"
 
 const (
@@ -53,7 +54,8 @@ const (
 	shortHashBytes = 6
 	// maxMessage is the size limit of all messages except object lines, listing pages and requests.
 	maxMessage = 1 << 20
-	// maxQuotedID is the length of the longest id with the longest escapes. maxPage has room for a listing of such ids.
+	// maxQuotedID is the maximum length of an object id in JSON, where each byte may need a six-byte escape. maxPage is
+	// the size limit of a listing page, and has room for a full page of such ids.
 	maxQuotedID = 6 * model.MaxExactIDBytes
 	maxPage     = maxMessage + model.MaxObjectsPerRequest*maxQuotedID
 	// history is the zstd window size, in bytes.
@@ -77,9 +79,11 @@ type Shard struct {
 	Folder  string `json:"folder"`
 	Port    int64  `json:"port"`
 	Process string `json:"process"`
-	// VolumeWasFull means that the volume has been full, so a journal may be torn.
+	// VolumeWasFull means that the volume has been full, so a journal in the data grid's files may contain a partly
+	// written batch.
 	VolumeWasFull bool `json:"was_full,omitempty"`
-	// Marks is always true. Without it, a guard of the previous release leaves out the objects of model.Object.IsMarked.
+	// Marks is always true. If it were false, a guard of the previous release would leave out the objects that the data
+	// grid's API can't show (see model.Object.IsMarked).
 	Marks bool `json:"marks,omitempty"`
 }
 
@@ -87,7 +91,8 @@ type request struct {
 	Op    string `json:"op"`
 	Shard Shard  `json:"shard"`
 	Span
-	// Count is the size of a page, or the number of lines that follow.
+	// Count is the page size of a listing or, in a request that writes, the number of object lines that follow the
+	// request.
 	Count     int  `json:"count,omitempty"`
 	Overwrite bool `json:"overwrite,omitempty"`
 	// Named is the collection name to put in the lines of an export, or "" to omit it. Ranges describes the node's

@@ -39,14 +39,16 @@ type Source interface {
 	// Spool stores objects in a temporary area of the volume. A restore later adds them to the data grid's files,
 	// before the data grid starts.
 	Spool(shard Shard, batch []model.Object) error
-	// IsLowOnSpace reports whether the volume needs the disk space of the files that snapshots keep open.
+	// IsLowOnSpace reports whether the volume is so full that it needs back the space of deleted files, which snapshots
+	// may still keep open.
 	IsLowOnSpace() bool
-	// Ledger returns the text of the volume's Ledger, or "". SetLedger replaces that text on disk, after it has synced
-	// all writes that the data grid has acknowledged.
+	// Ledger returns the text of the volume's Ledger (its record of the published files of objects that were delivered
+	// to it), or "". SetLedger replaces that text on disk, after it has synced all writes that the data grid has
+	// acknowledged.
 	Ledger() string
 	SetLedger(text string) error
-	// EpochNote and SetEpochNote read and replace the guard's record of how far changes were collected, like Ledger and
-	// SetLedger. They also work on a full disk.
+	// EpochNote and SetEpochNote read and replace the epoch note, a record on the volume of how far nodes have
+	// collected its changed objects. They behave like Ledger and SetLedger, but also work on a full disk.
 	EpochNote() string
 	SetEpochNote(text string) error
 }
@@ -73,8 +75,8 @@ type Stored struct {
 	// and more.
 	HasZeroByteExtension bool
 	// IsContentUncertain means that the files don't show the object's content reliably, as in the middle of a write, so
-	// the data grid must be asked. IsExistenceUncertain means that Exists is unreliable too, because a torn journal may
-	// contain writes that failed.
+	// the data grid must be asked. IsExistenceUncertain means that Exists is unreliable too, because a journal with a
+	// partly written batch may contain writes that failed.
 	IsContentUncertain, IsExistenceUncertain bool
 	// IsTooLarge is true if the object exceeds model.MaxObjectBytes. Object then lacks entries.
 	IsTooLarge bool

@@ -7,8 +7,8 @@ import (
 )
 
 // Span selects the ids that have Prefix and lie between First and Last, inclusive. An empty field sets no limit. Prefix
-// is lower-case ASCII, and matches ids in any case, so that the export of one day includes the ids that a module built
-// from timestamps with capital letters.
+// is lower-case ASCII, and matches ids in any case. For example, a class may build its ids from timestamps with capital
+// letters, and an export with one day's prefix must still include them.
 type Span struct {
 	Prefix string `json:"prefix,omitempty"`
 	First  string `json:"first,omitempty"`

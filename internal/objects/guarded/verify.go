@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The guard compares a sample of the objects that it read from the files with the data grid's answers, to detect a
-// platform release that has changed its file format.
+// The guard (a sidecar in the data grid's pod) reads objects directly from the data grid's files. It compares a sample
+// of them with the answers of the data grid's API, to detect a platform release that has changed its file format.
 
 const (
 	// sampleSize is how many ids are sampled from those that were read, and also from those that have vanished since

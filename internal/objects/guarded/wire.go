@@ -91,7 +91,8 @@ type message struct {
 	in   io.Reader
 }
 
-// next waits for a message of one of the kinds. It returns the failure of a guard as an error.
+// next waits for a message of one of the given kinds. If the guard (the sidecar at the site's end of the session) sends
+// a failure message instead, next returns it as an error.
 func (w *wire) next(kinds ...byte) (m message, err error) {
 	m.in = w.in
 	if m.kind, err = w.in.ReadByte(); err == nil {

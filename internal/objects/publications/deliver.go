@@ -20,18 +20,19 @@ import (
 )
 
 const (
-	// requestTimeout limits the steps of a delivery that transfer no objects. A session with a guard has its own
-	// timeouts.
+	// requestTimeout limits the steps of a delivery that transfer no objects. A session with a guard (the sidecar in
+	// the data grid's pod that receives the objects) has its own timeouts.
 	requestTimeout = 2 * time.Minute
-	// maxSkippedIndexes is the maximum number of skipped objects whose index in the file is recorded on the site's
-	// volume.
+	// maxSkippedIndexes limits what a site's volume records about the objects that a delivery has skipped. All of them
+	// are counted, but only this many are recorded with their index in the published file.
 	maxSkippedIndexes = 10
 )
 
 // errOutdated ends a delivery that is no longer wanted. It is no failure.
 var errOutdated = errors.New("the publication or the site has changed")
 
-// delivery is one attempt to bring one version to one site.
+// delivery is one attempt to bring one version of a publication (a named file of objects, such as a price list) to one
+// site.
 type delivery struct {
 	Deps
 	key string
@@ -103,9 +104,10 @@ func (d *delivery) connect(ctx context.Context) error {
 	return err
 }
 
-// count returns the number of objects on the volume. It opens a separate session with the guard, because unreadable
-// files end a session and must not block the delivery. If the files are unreadable, count returns a huge number, and
-// the next backup decides which backups to pin.
+// count returns the number of objects on the site's volume. It opens a separate session with the guard, because
+// unreadable data files end a session and must not block the delivery. If the files are unreadable, count returns a
+// huge number, so that the volume does not count as emptied. It is then left to the next backup to decide which older
+// backups must be pinned (kept from deletion).
 func (d *delivery) count(ctx context.Context) (all int, _ error) {
 	own := *d
 	if err := own.connect(ctx); err != nil {
@@ -124,11 +126,13 @@ func (d *delivery) count(ctx context.Context) (all int, _ error) {
 	return all, nil
 }
 
-// begin starts the delivery at the guard, if the version is still wanted. It reads the newest state only after the
-// session is attached to its volume, because a new volume has no fence against a deposed leader.
+// begin starts the delivery at the guard, if the version is still wanted. A guard refuses a leader whose state is older
+// than what its volume has seen, but a new volume has seen nothing, and so would accept a deposed leader. Therefore
+// begin reads the newest replicated state, and does so only after the session is attached to the volume.
 //
-// The guard keeps only its records of the versions that the site should still have. A publication whose selector no
-// longer matches the site may share object ids with the one being delivered.
+// begin also tells the guard which ledger entries to keep: only those of versions that the site should still have. The
+// reason is that a publication whose selector no longer matches the site may share object ids with the one being
+// delivered, which then overwrites its objects.
 func (d *delivery) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

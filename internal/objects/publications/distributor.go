@@ -31,13 +31,15 @@ const (
 type Deps struct {
 	Archive *backup.Archive
 	Grids   *grids.Service
-	// OnChange is called with the key of a deployment whose unit records AddDeliveryStatus would change.
+	// OnChange is called with a deployment's key when AddDeliveryStatus has new data for the unit records of that
+	// deployment.
 	OnChange func(key string)
 	Metrics  *metrics.Set
 }
 
-// Distributor delivers publications to the sites while its node is the leader. It writes nothing to the replicated
-// state, because only the dispatcher writes unit records.
+// Distributor delivers publications (named files of objects, such as price lists) to the sites while its node is the
+// leader. It writes nothing to the replicated state, because only the dispatcher (package dispatch) writes unit
+// records.
 type Distributor struct {
 	Deps
 	// updates holds the result of the last reconcile for each site. It is nil until this leader has reconciled once.
@@ -52,15 +54,16 @@ type siteUpdate struct {
 	trouble model.DeliveryTrouble
 }
 
-// report holds the ledger (the list of published versions on a volume) that a guard sent during a delivery, and the
-// data grid pod that the unit record named at that time. The zero value leaves the unit record unchanged.
+// report holds the ledger (the list of published versions on a volume) that a guard (a sidecar in the data grid's pod)
+// sent during a delivery. process is the data grid pod that the site's unit record named at that time. The zero value
+// leaves the unit record unchanged.
 type report struct{ ledger, process string }
 
 func (r report) shouldRecordAt(at *site) bool {
 	return r.process == at.GridPod && r.ledger != at.Disk.Published && !at.isOffline
 }
 
-// NewDistributor returns a Courier. It does no I/O.
+// NewDistributor returns a Distributor. It does no I/O.
 func NewDistributor(deps Deps) *Distributor {
 	c := &Distributor{Deps: deps}
 	deps.Metrics.NewGauge(metricStuck, c.countStuck)

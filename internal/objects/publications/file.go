@@ -15,7 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// file has the objects of a publication, sorted as a guard reads them.
+// file holds the objects of a publication (a named file of objects that is delivered to sites). They are sorted by
+// collection, partition and id, which is the order in which a site reads them.
 type file struct {
 	collections []string
 	lines       []line
@@ -56,8 +57,8 @@ func (f *file) objectAt(at int) (o model.Object) {
 	return o
 }
 
-// clear adds null entries to the object at index at: one for each of the given entries that the object lacks and whose
-// value satisfies isChosen.
+// clear adds null entries to the object in f.lines[at]. It adds one for each name in entries that the object lacks, if
+// isChosen accepts the value that entries has for that name.
 func (f *file) clear(at int, entries map[string]model.ObjectValue, isChosen func(model.ObjectValue) bool) {
 	o, isChanged := f.objectAt(at), false
 	for name, value := range entries {

@@ -12,7 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An undo publishes the objects of a kept version again, so guards deliver it like any other version.
+// A publication is a named file of objects that is delivered to sites, and its last versions are kept. An undo
+// publishes the objects of such an earlier version as a new version, so the sites receive it like any other.
 
 // Undo publishes the objects of the version with the given number again. If number is 0, it chooses the last version
 // before the current objects were published. Call Request.Check first.
@@ -79,9 +80,10 @@ func (f *file) clearOthers(o model.Object) {
 	}
 }
 
-// withVersion appends next to the history, and drops the oldest versions beyond the limit. If next is an undo, the
-// undone versions get the counts of zero values of the version that it returns to. So the zeros of a wrong file don't
-// make zeros in a later file look normal.
+// withVersion appends next to the history in kept, and drops the oldest versions beyond the limit. Each version has a
+// count of its numbers that are zero (Zeros), which later helps to decide whether zeros in a new file are normal. If
+// next is an undo, the undone versions get the counts of the version that next returns to, so that the zeros of a wrong
+// file don't make later zeros look normal.
 func withVersion(kept []storage.PublishedVersion, next storage.PublishedVersion) []storage.PublishedVersion {
 	if at := versionIndex(kept, next.ReturnsTo); at >= 0 {
 		for later := at + 1; later < len(kept); later++ {

@@ -12,10 +12,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An import that overwrites objects may replace published values, so the publications must be delivered again
-// afterwards. The import therefore first stores a lease on its site in the replicated state. The lease's end time is
-// part of the id under which a volume records a delivered version (see site.markID). So all earlier deliveries become
-// invalid at once, including one that still runs, and the next delivery begins only after the import.
+// An import that overwrites objects may replace values that came from a publication (a named file of objects that the
+// leader delivers to sites). The publications must then be delivered again. The import therefore first stores a lease
+// on its site in the replicated state, and no delivery begins until the lease has ended. The lease's end time is also
+// part of the id under which a volume records a delivered version (see site.markID). So a new lease makes all earlier
+// deliveries to the site invalid at once, including one that still runs.
 
 // leaseTime is how long a lease lasts, and renewEvery is how often it is renewed. They leave ten seconds for a late
 // renewal or for clock skew.

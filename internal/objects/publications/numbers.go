@@ -14,7 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file compares the numbers in a new file with those of the previous version, to find implausible changes.
+// This file compares the numbers in a newly published file of objects, such as a price list, with those in its previous
+// version, to find implausible changes.
 
 const (
 	// A leap is a suspicious change of a number: up or down by leapFactor or more, or from a positive value to zero or
@@ -165,7 +166,8 @@ func (p *preview) checkLimits() error {
 	return nil
 }
 
-// zeros returns storage.PublishedVersion.Zeros for the former version.
+// zeros counts the numbers in the previous version that are zero or negative, keyed by the checksum of the entry's
+// name. The result is stored in that version's storage.PublishedVersion.Zeros.
 func (p *preview) zeros() map[uint32]int {
 	counts := map[uint32]int{}
 	for name, t := range p.entries {
@@ -179,8 +181,8 @@ func (p *preview) zeros() map[uint32]int {
 func zerosKey(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
 // excuseZeros accepts changes to zero for each entry that has had zeros before, such as a stock level or a discount.
-// There is one exception: if the number of zeros was the same in all kept versions (for example, one item that is
-// always free), a file that sets nearly all values to zero remains suspicious.
+// kept holds the earlier versions. There is one exception: if the number of zeros was the same in all of them (for
+// example, one item that is always free), a file that sets nearly all values to zero remains suspicious.
 func (p *preview) excuseZeros(kept []storage.PublishedVersion) {
 	for name, t := range p.entries {
 		haveVaried := slices.ContainsFunc(kept, func(v storage.PublishedVersion) bool { return v.Zeros[zerosKey(name)] != t.numbers.zeros })

@@ -25,7 +25,8 @@ const (
 
 type deliveryKey struct{ deployment, cluster, publication string }
 
-// pendingDelivery tracks the attempts to deliver one publication to an online site that lacks it.
+// pendingDelivery tracks the attempts to deliver one publication (a named file of objects) to an online site that lacks
+// its current version.
 type pendingDelivery struct {
 	// p and at are the publication and the site, as read by the last reconcile.
 	p  *storage.Publication
@@ -36,9 +37,9 @@ type pendingDelivery struct {
 	attempts int
 	retryAt  time.Time
 	failure  string
-	// furthest is the highest number of objects that any attempt has delivered since the last complete delivery. Only
-	// exceeding it counts as progress. So a delivery counts as stuck if each attempt fails, or is superseded by a new
-	// version, at the same object.
+	// furthest is the highest number of objects that any attempt has delivered since the last complete delivery. An
+	// attempt makes progress only when it exceeds that number. So a delivery counts as stuck if its attempts always end
+	// at the same object, whether they fail there or a new version replaces them.
 	furthest   int
 	progressAt time.Time
 }
@@ -49,8 +50,9 @@ func (e *pendingDelivery) interrupt() {
 	}
 }
 
-// reconcileSite adds the site's pending deliveries to the given map, starts the next one, and returns the site's worst
-// delivery problem. A guard accepts one delivery at a time, so the smallest file goes first.
+// reconcileSite adds the site's pending deliveries to errands, starts the next one, and returns the site's worst
+// delivery problem. The site's guard (the sidecar in the data grid's pod that receives the objects) accepts one
+// delivery at a time, so the smallest file goes first.
 func (r *run) reconcileSite(ctx context.Context, s *State, at *site, deliveries map[deliveryKey]*pendingDelivery) (worst model.DeliveryTrouble) {
 	lacking := slices.DeleteFunc(s.wantedAt(at), at.has)
 	if at.isOffline { // going offline does not fix the trouble

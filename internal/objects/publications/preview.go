@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A preview compares a file with the previous version of its publication, entry by entry. It reads only published
-// files, never the objects of a site, so it reveals no site data to a caller with the publisher role.
+// A preview compares a new file with the previous version of its publication (a named file of objects that is delivered
+// to sites), entry by entry. It reads only published files, never the objects of a site, so it reveals no site data to
+// a caller with the publisher role.
 
 const (
 	// maxListedIDs is the maximum number of new ids, and of dropped ids, that a response lists.
@@ -33,8 +34,8 @@ type preview struct {
 	isCommon []bool
 	former   int
 	entries  map[string]*entryTally
-	// carriesNulls means that some site lacks the previous version. The new file must then repeat that version's null
-	// entries, so that they reach the site.
+	// carriesNulls means that some site has not received the previous version. The new file must then repeat that
+	// version's null entries, because otherwise that site would keep the old values that the nulls were meant to erase.
 	carriesNulls bool
 	// dropped holds the ids that only the previous version has, keyed by the id without leading zeros. rezeroed counts
 	// the new ids that differ from a dropped id only in leading zeros.
@@ -45,8 +46,8 @@ type preview struct {
 // entryTally summarizes how the values of one entry, such as price, changed across all objects.
 type entryTally struct {
 	added, changed, retyped, lost, lostNull instances
-	// had counts the values of the previous version, by type. fresh counts, by new type, the changes from null or from
-	// a missing entry, and the changes to null.
+	// had counts the entry's values in the previous version, by type. fresh counts the changes in which the old value
+	// is missing or null, or the new value is null. It is keyed by the type of the new value.
 	had     map[string]int
 	fresh   map[string]instances
 	numbers numberTally
@@ -184,7 +185,8 @@ func (p *preview) addNew() {
 	}
 }
 
-// finish records the remaining mistakes, and returns the result. The caller fills in its PublicationStatus.
+// finish checks the counted changes for signs that the file is wrong, adds those to p.mistakes, and returns the result.
+// The caller fills in the result's PublicationStatus.
 func (p *preview) finish() model.PublishResult {
 	if p.file.isExport {
 		p.note(model.MistakeOtherSites, p.publication, `the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
@@ -234,7 +236,8 @@ func (p *preview) checkEntry(name string, t *entryTally) {
 	}
 }
 
-// note records a mistake. An entry's name may have any length, so the subject is cut as it is in messages.
+// note records a suspected mistake. subject may be an entry's name, which can have any length, so it is cut to 100
+// characters, like the names in messages.
 func (p *preview) note(kind, subject, format string, args ...any) {
 	p.mistakes = append(p.mistakes, model.Mistake{Kind: kind, Subject: fmt.Sprintf("%.100s", subject), Message: fmt.Sprintf(format, args...)})
 }

@@ -19,7 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Request asks to publish a file, or to remove a publication.
+// Request asks to publish a file, or to remove a publication. A publication is a named, versioned file of objects, such
+// as a price list, that is delivered to a deployment's sites.
 type Request struct {
 	Archive    *backup.Archive
 	Deployment *model.Deployment
@@ -110,7 +111,8 @@ func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *sto
 	result := view.finish()
 	mistakes, warnings := s.checkSites(rq, p, former)
 	result.Warnings = warnings
-	// Don't question the values of an undo or of an unchanged file, because the user has published them before.
+	// Don't report suspicious values in an undo or in an unchanged file, because the user has published those values
+	// before.
 	if returnsTo == 0 && result.New+result.Changed+result.Dropped > 0 {
 		mistakes = append(mistakes, view.mistakes...)
 	}
@@ -151,8 +153,8 @@ func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uin
 		return none, err
 	}
 	for _, at := range s.sites {
-		// Refuse only new overlaps. A site whose labels already match both publications must not block the new version
-		// for all other sites.
+		// Two publications overlap at a site if they share object ids and both match the site. Refuse only new
+		// overlaps: a site that already has one must not block the new version for all other sites.
 		if rival := next.overlappingAt(&p, at); rival != "" && (former == nil || s.overlappingAt(former, at) == "") {
 			return none, model.Errorf(model.CodeConflict, "publication %s has some of the same ids, and also goes to %s; remove those ids from one file, or choose other sites with a selector", rival, at.Cluster)
 		}
@@ -165,8 +167,9 @@ func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uin
 	return result, next.add(ctx, rq, &p, f)
 }
 
-// needsNewVersion reports whether some site can only be reached by a new version, as after a restore of the control
-// plane. Then even an unchanged file is published.
+// needsNewVersion reports whether p can no longer be delivered to some site, so that even an unchanged file must be
+// published as a new version. That happens after the control plane was restored from a backup: p is then suspended
+// because it may be outdated, or a site has seen a later version than the restored state knows.
 func (s *State) needsNewVersion(p *storage.Publication) bool {
 	return s.isSuspended(p) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.HighestStamp > s.record.Stamp || at.isAhead(p) })
 }
@@ -186,8 +189,9 @@ func (rq *Request) read(ctx context.Context, p *storage.Publication, visit func(
 
 // sharing returns the stamps (version timestamps) of the other publications that have an object id in common with f.
 //
-// A publication that is suspended, or whose file is lost, is compared only when it is published again. Until then, one
-// with a lost file counts as overlapping if it overlapped with former, the previous version. former may be nil.
+// If another publication is suspended after a restore of the control plane, or its stored file is lost, its ids are
+// compared only when it is published again. Until then, a publication with a lost file counts as sharing ids with f if
+// it shared some with former, the version that f replaces. former may be nil.
 func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *storage.Publication) (stamps []int64, _ error) {
 	for _, other := range s.record.All {
 		if s.isSuspended(&other) {
@@ -211,7 +215,8 @@ func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *stora
 	return stamps, nil
 }
 
-// without returns a copy of the state with a higher stamp and without the named publication.
+// without returns a copy of the state that lacks the named publication. The copy has a higher stamp, the timestamp that
+// orders all changes to a deployment's publications.
 func (s *State) without(name string) *State {
 	next := *s
 	next.record.Stamp = max(s.record.Stamp+1, time.Now().UnixMilli())
@@ -219,8 +224,8 @@ func (s *State) without(name string) *State {
 	return &next
 }
 
-// add stores the file of a new version, and then commits the record. In this order, the record never refers to a
-// missing file.
+// add stores the file of a new version, and then commits the deployment's record of its publications. In this order,
+// the record never refers to a missing file.
 func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f *file) error {
 	packed, err := f.pack(s.key)
 	if err != nil {
@@ -241,10 +246,11 @@ func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f 
 	return s.commit(ctx, rq, model.ReasonObjectsPublished, message)
 }
 
-// sumOf returns storage.Publication.Sum for a packed file.
+// sumOf returns the checksum of a compressed file, as it is stored in storage.Publication.Sum.
 func sumOf(packed []byte) string { return fmt.Sprintf("%x", sha256.Sum256(packed)) }
 
-// Remove ends the deliveries of a publication, removes its files, and returns what it was.
+// Remove removes the publication that rq names, and returns its description. That ends its deliveries and deletes its
+// stored files.
 func (s *State) Remove(ctx context.Context, rq *Request) (model.Publication, error) {
 	p := s.find(rq.Name)
 	if p == nil {
@@ -257,8 +263,9 @@ func errNoPublication(name string) error {
 	return model.Errorf(model.CodeNotFound, "the deployment has no publication %.100q", name)
 }
 
-// commit stores the changed publications with an event, and prunes the files that are no longer kept. It reads the
-// record again first, because imports may have renewed their leases in it while the file was checked.
+// commit stores the changed publications with an event, and deletes the files of versions that are no longer kept. It
+// first reads the deployment's record of publications again. Running imports of objects keep their leases in the same
+// record, and may have renewed them since the state was read.
 func (s *State) commit(ctx context.Context, rq *Request, reason, message string) error {
 	const attempts = 5
 	event := model.Event{At: time.Now().UTC(), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: s.key, Reason: reason, Message: message, RequestID: rq.ID}

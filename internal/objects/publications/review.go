@@ -7,10 +7,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file reads the earlier versions of a publication, so that a preview can compare a new file with them.
+// This file reads the earlier versions of a publication (a named file of objects that is delivered to sites), so that a
+// new file can be compared with them. The type preview holds the result.
 
-// compare compares f with the previous version, former, which may be nil. If some site lacks that version, compare also
-// copies the version's null entries into f.
+// compare compares f with the previous version, former, which may be nil. If some site has not received that version,
+// compare also copies the version's null entries into f, so that they still erase the old values at that site.
 func (s *State) compare(ctx context.Context, rq *Request, f *file, former *storage.Publication) *preview {
 	if former == nil {
 		return newPreview(rq, f, false)
@@ -26,15 +27,17 @@ func (s *State) compare(ctx context.Context, rq *Request, f *file, former *stora
 	const text = "the file of the former version cannot be read, so all objects count as new"
 	rq.Warn(text)
 	view = newPreview(rq, f, false)
-	// Don't refuse the file of a suspended publication, because only a new version can end the suspension.
+	// Count the unreadable previous version as a mistake, unless f is identical to it or the publication is suspended.
+	// A restore of the control plane suspends its deliveries, and only a new version can resume them, so f must not be
+	// refused then.
 	if !s.isSuspended(former) && !s.isSameFile(f, former) {
 		view.note(model.MistakeUncompared, rq.Name, "the file of the former version cannot be read, so this one cannot be checked against it")
 	}
 	return view
 }
 
-// excuse accepts those large changes of numbers that the version history makes plausible. The last version in kept must
-// already have its counts of zero values.
+// excuse accepts large changes of numbers if the earlier versions, in kept, make them plausible. The caller must
+// already have set the field Zeros of the last version in kept.
 func (p *preview) excuse(ctx context.Context, rq *Request, former *storage.Publication, kept []storage.PublishedVersion) {
 	p.excuseZeros(kept)
 	// If the last version is an undo, the version before it was wrong, so returning to that version's values is still

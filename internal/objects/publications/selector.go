@@ -9,11 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file checks which sites a version reaches. A version without a selector inherits the selector of the previous
-// version. So after a user has tried a file at one site (a trial), the next routine publish would silently leave all
-// other sites with their old objects.
+// This file checks which sites a new version of a publication (a named file of objects) reaches. A version without a
+// label selector inherits the selector of the previous version. So after a user has tried a file at one site (a trial),
+// the next routine publish would silently leave all other sites with their old objects.
 
-// trial describes the sites that earlier versions of a publication went to, and that a version leaves out.
+// trial describes the sites that a version's selector leaves out, although earlier versions of the publication went to
+// them.
 type trial struct {
 	left []string
 	// selectors holds the earlier selectors that match some of the left-out sites, the newest first.

@@ -1,9 +1,10 @@
-// Package publications delivers named files of objects to the sites of a deployment, and keeps them there. Any node
-// validates and stores a file ([State.Publish]), and the leader's [Distributor] delivers it. ../DESIGN.md has the
-// steps.
+// Package publications delivers publications, which are named files of objects such as price lists, to the sites of a
+// deployment, and keeps them there. Any node validates and stores a file ([State.Publish]), and the leader's
+// [Distributor] delivers it. ../DESIGN.md has the steps.
 //
 // Guarantees: no delivery takes a volume back to an older version. A site counts as having a version only if its guard
-// has reported that version in the volume's ledger. A delivery deletes nothing.
+// (a sidecar in the data grid's pod) has reported that version in the ledger, the list of delivered versions that is
+// kept on the volume. A delivery deletes nothing.
 //
 // Goroutines: Distributor.Lead owns them, and waits for them before it returns.
 package publications
@@ -78,8 +79,9 @@ func ReadState(r storage.Reader, key, cluster string) (*State, error) {
 	return s, err
 }
 
-// switchNotice is how long a unit record may still name the old claim after a restore has ended. After this time, a
-// different claim means that the site's machine was replaced.
+// A restore of objects moves a site's data grid to another PersistentVolumeClaim. switchNotice is how long the unit
+// record may still name the old claim after the restore has ended. If the record names a claim other than the restored
+// one after that time, the site's machine was replaced.
 const switchNotice = 5 * time.Minute
 
 func (at *site) read(r storage.Reader, key string) error {
@@ -93,8 +95,9 @@ func (at *site) read(r storage.Reader, key string) error {
 	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health) || health.IsSilent()
 	hasSwitched := !restore.SwitchedAt.IsZero() && (!restore.Step.HasEnded() || time.Since(restore.EndedAt) < switchNotice)
 	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
-	// A replaced machine gets no publication until its objects are recovered. Without published data such as prices,
-	// the application can't create new data there that would conflict with the recovery.
+	// If a site's machine was replaced, the site gets no publication until its objects are recovered from a backup.
+	// Without published data such as prices, the application can't create new data there that would conflict with the
+	// recovery.
 	isRequested := slices.Contains(requests, key) || restore.SiteReplaced != 0 && restore.Step == model.RestoreMending && !hasSwitched
 	at.isRestoring = isMoving || isRequested || restore.Step == model.RestoreFilling
 	if restore.Stuck && restore.MayBeCanceled() && at.isRestoring {
@@ -135,7 +138,8 @@ func (at *site) has(p *storage.Publication) bool {
 	return at.ledger.EntryFor(p.Name).ID == at.markID(p)
 }
 
-// isAhead reports whether the site has a later version than the state, as after a restore of etcd itself.
+// isAhead reports whether the site has a later version of the publication than p. That can happen after etcd, which
+// holds the control plane's state, was restored from a snapshot.
 func (at *site) isAhead(p *storage.Publication) bool {
 	return at.ledger.EntryFor(p.Name).Stamp > p.Stamp
 }
@@ -175,7 +179,8 @@ func (s *State) overlappingAt(p *storage.Publication, at *site) string {
 	return ""
 }
 
-// cause says why a matching site lacks a publication. DeliveryUnderway means that nothing blocks the delivery.
+// cause returns why a site lacks publication p, although p's selector matches the site. DeliveryUnderway means that
+// nothing blocks the delivery.
 func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason, message string) {
 	switch rival := s.overlappingAt(p, at); {
 	case at.isOffline:

@@ -17,8 +17,9 @@ type facts struct {
 	// deployment is the zero value if the deployment no longer exists. units holds its unit records in the cluster.
 	deployment model.Deployment
 	units      []model.UnitStatus
-	// presentOwner and presentRestored are the current values of what the record saved as Owner and Restored when the
-	// restore was requested.
+	// presentOwner identifies the project that the deployment belongs to now, and presentRestored identifies the latest
+	// restore of the control plane from a backup. The record's fields Owner and Restored hold the same values from when
+	// the restore of objects was requested.
 	presentOwner, presentRestored string
 	hasCluster                    bool
 }
@@ -65,13 +66,14 @@ func (f *facts) ending() string {
 	return ""
 }
 
-// stays reports whether the restore can continue with a unit. A recovery can also wait for the successor of a unit that
-// is being deleted.
+// stays reports whether the restore can continue with unit u. That is not so if u is being deleted, with one exception:
+// a recovery of lost entries (the step RestoreMending) can wait for the unit that replaces u.
 func (f *facts) stays(u model.UnitStatus) bool {
 	return u.Phase != model.UnitDeleting || f.Step == model.RestoreMending && u.Successor != ""
 }
 
-// objection returns why the restore must not switch the unit to the new claim, or "".
+// objection returns why the restore must not move the unit's data grid to the volume with the restored objects. It
+// returns "" if the restore may do so.
 func (f *facts) objection() string {
 	unit, err := records.UnitToRestore(f.units)
 	switch ending := f.ending(); {

@@ -17,8 +17,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// maxFillAttempts is how many times the objects are written to the new claim before a mismatch with the backup cancels
-// the restore. A single mismatch can be caused by a power cut.
+// A restore writes a backup's objects to a new claim (PersistentVolumeClaim), and then compares them with the backup.
+// maxFillAttempts is how many times it tries before a mismatch cancels the restore. A single mismatch can be caused by
+// a power cut.
 const maxFillAttempts = 3
 
 // filling is this leader's progress in the step Filling. It is not stored: a new leader starts the step again, and
@@ -30,11 +31,11 @@ type filling struct {
 	// objects.
 	writtenBy string
 	digest    objects.Digest
-	// spools means that some objects could not be written with calls. They wait in a spool folder, and reach the data
-	// grid's files only when its pod is recreated.
+	// spools means that some objects could not be written through the data grid's API. They wait in a folder on the
+	// volume (the spool), and are added to the data grid's files only when its pod is recreated.
 	spools bool
-	// isCleared means that the objects on an old claim with the new claim's name were backed up, or were given up as
-	// unreadable.
+	// isCleared concerns an old claim that has the name that the new claim needs. It means that the old claim may be
+	// deleted, because its objects were backed up, or were given up as unreadable.
 	isCleared bool
 	// isCompared means that the data grid, after a restart, returned the same objects as were written. volumeID
 	// identifies the volume that it read them from.
@@ -64,7 +65,8 @@ func (w *worker) fill(ctx context.Context, f *facts, site *kube.Restoration) err
 			return err
 		}
 	}
-	// Remove the isolated data grid first, or the live data grid would have to wait for the claim.
+	// Remove the temporary, isolated data grid that has filled the new claim. Otherwise the unit's own data grid would
+	// have to wait for that claim when it moves there.
 	if err := site.Close(ctx); err != nil {
 		return err
 	}
@@ -130,9 +132,9 @@ type unsavedError struct {
 
 func (e unsavedError) Unwrap() error { return e.error }
 
-// clearName backs up the objects on an old claim that has the new claim's name, and so is about to be deleted. It does
-// that even if an earlier restore already has, because a missing disk may since have returned under that claim. Only a
-// person may give up objects that were never backed up.
+// If an old claim has the name that the new claim needs, the restore must delete the old one. clearName first backs up
+// its objects. It does so even if an earlier restore has already backed up that claim, because a disk that was missing
+// then may have returned since. If the objects were never backed up and can't be read, only a person may give them up.
 func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration) error {
 	old, err := site.Replaced(ctx, f.Claim)
 	if err != nil || old == nil || w.filling.isCleared {

@@ -88,8 +88,8 @@ func (w *worker) explain(err error) string {
 	return backup.ViewerMessage(err)
 }
 
-// report stores the worker's progress in the restore's record. began is the state at the start of the running attempt.
-// report returns false if the state has since changed so that the attempt must stop.
+// report stores the worker's progress in the restore's record. began is the replicated state as it was at the start of
+// the running attempt. report returns false if that state has since changed in a way that must stop the attempt.
 func (w *worker) report(ctx context.Context, began *facts) (goesOn bool) {
 	f, err := w.read(ctx, storage.ReadOptions{Consistency: storage.Stale})
 	switch {
@@ -116,8 +116,8 @@ func (w *worker) report(ctx context.Context, began *facts) (goesOn bool) {
 	return true
 }
 
-// advance applies change to the restore's record, and stores it with the events that change returns. It does nothing if
-// the record is no longer at the step in began.
+// advance applies change to the restore's record, and stores the record with the events that change returns. It does
+// nothing if the record has moved on from began.Step.
 func (w *worker) advance(ctx context.Context, began *facts, change func(now *facts, next *storage.ObjectRestore) ([]model.Event, error)) error {
 	f, err := w.read(ctx, storage.ReadOptions{Consistency: storage.Stale})
 	if err != nil || f.ID != w.id || f.Step != began.Step {
@@ -141,8 +141,9 @@ func (w *worker) record(ctx context.Context, began *facts, step model.RestoreSte
 		case model.RestoreSaving:
 			next.SwitchedAt = time.Now().UTC()
 			if f.presentRestored != f.Restored {
-				// The record came back with a backup of the control plane, so the real switch may be long ago. Use the
-				// time of the request, so that the object backups made since then still count as the latest.
+				// The control plane was restored from a backup that contained this record, so the data grid may have
+				// moved to the restored volume long ago. Use the time of the request instead of the current time, so
+				// that the backups of objects made since then still count as the latest.
 				next.SwitchedAt = f.RequestedAt
 			}
 			events = append(events, records.NewEvent(next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))

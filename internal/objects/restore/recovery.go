@@ -15,15 +15,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A recovery brings back the entries that a site has lost, as with a replaced disk. Each backup that holds such entries
-// is called an open loss.
+// A recovery brings back the entries that a site has lost, for example when its disk was replaced. A backup that holds
+// such entries is called a loss. The loss is open until a new backup of the site shows that the entries are back; see
+// package backup.
 //
-// If the site has no entries yet other than published ones, the recovery restores the newest of those backups with the
-// usual steps of a restore, and then returns to the step in this file. From all other such backups it imports the
-// missing entries. Only a new backup of the site closes a loss; see package backup.
+// If the site has no entries yet, apart from published ones that the control plane delivers to it, the recovery
+// restores the newest of those backups with the usual steps of a restore. It then returns to the step in this file.
+// From all other such backups it imports the missing entries.
 
-// lossCheckTimeout is how long the leader may take to find out whether a site's previous volume had entries that the
-// new volume lacks. After that, the recovery reports an error.
+// If a site's volume was replaced by an empty one, the leader must find out whether the old volume had entries that the
+// new one lacks. lossCheckTimeout is how long a recovery waits for that. Afterwards it reports an error.
 const lossCheckTimeout = 5 * time.Minute
 
 var errUndecided = model.Errorf(model.CodeUnavailable, "it is not known yet what the former volume had; oprc-pm objects backups says whether backups fail")
@@ -169,8 +170,9 @@ func (w *worker) importLosses(ctx context.Context) (_ []backup.Backup, err error
 	return s.Losses, nil
 }
 
-// surveyAfter returns the comparison of site and backups that the retry after err can reuse. It returns nil after a
-// conflict, because the unit may have changed, or a backup may be damaged.
+// surveyAfter is called after an import has failed with err. It returns the cached comparison of the site with its
+// backups, for the retry to reuse. It returns nil if err is a conflict, because the unit may then have changed, or a
+// backup may be damaged.
 func (w *worker) surveyAfter(err error) *backup.LossComparison {
 	if model.CodeOf(err) == model.CodeConflict {
 		return nil

@@ -8,9 +8,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A restore can't be prepared while its site is offline, because it needs the site's claims. So "clusters join
-// --replace" only lists the deployments to recover in the site's record. Once the new agent is admitted, the leader
-// starts a recovery of the lost objects for each of those deployments.
+// When a site's machine is replaced, its objects must be recovered from backups. That can't be prepared while the site
+// is offline, because a restore needs to see the site's PersistentVolumeClaims. So "clusters join --replace" only lists
+// the deployments to recover in the site's record. Once the new machine's agent is admitted, the leader starts a
+// recovery for each of those deployments.
 
 // startRequestedRecoveries stores a restore record for each recovery that a replaced site waits for. After a failure,
 // the next scan tries again.

@@ -37,7 +37,7 @@ type Restorer struct {
 	Grids    *grids.Service
 	// IsOffline reports whether a cluster is known not to answer.
 	IsOffline func(cluster string) bool
-	// OnChange is called with the key of a deployment whose restore has begun or ceased to block rollouts. OnBackup is
+	// OnChange is called with the key of a deployment when its restore starts or stops blocking rollouts. OnBackup is
 	// called with each backup that a restore makes.
 	OnChange func(key string)
 	OnBackup func(key string, b model.ObjectBackup)
@@ -76,8 +76,9 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// These byte strings identify the events that may mean new work: a requested restore, and a connected agent, which may
-// be that of a replaced site that needs a recovery.
+// These byte strings identify the stored events that may mean new work. requestedMark matches a request for a restore.
+// admittedMark matches the connection of a site's agent: if the site's machine was replaced, its objects must now be
+// recovered.
 var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + hub.EventConnected + `"`)
 
 // followRequests watches the stored events, and signals wake for each one that may mean a new restore request.
@@ -100,7 +101,8 @@ func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
 	}
 }
 
-// records returns the records of all deployments, or none if they can't be read now.
+// records returns the restore records of all deployments, or none if they can't be read now. It includes restores that
+// have ended only if withEnded is set.
 func (r *Restorer) records(ctx context.Context, withEnded bool) (all []storage.ObjectRestore) {
 	if err := r.view(ctx, func(reader storage.Reader) (err error) {
 		all, err = storage.ObjectRestores(reader, "", withEnded)

@@ -12,12 +12,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unreadableClaimTimeout is how long a restore tries to back up an unreadable replaced claim before it gives up. The
-// class already runs on the new claim.
+// After a restore has moved the data grid to a new claim (PersistentVolumeClaim), it backs up the objects on the old,
+// replaced claim. unreadableClaimTimeout is how long it keeps trying if that claim can't be read. The class runs on the
+// new claim meanwhile.
 const unreadableClaimTimeout = 10 * time.Minute
 
-// finish runs the step Saving: it backs up the replaced objects, and records the end of the restore. A recovery returns
-// to its own step instead.
+// finish runs the step Saving: it backs up the replaced objects, and records the end of the restore. If the restore is
+// part of a recovery of lost entries (f.Mends), finish continues with the step RestoreMending instead of ending it.
 func (w *worker) finish(ctx context.Context, f *facts, site *kube.Restoration) error {
 	claim := model.OtherClaim(f.Claim)
 	old, err := site.Replaced(ctx, claim)
@@ -56,9 +57,9 @@ func notSaved(f *facts, because string) string {
 	return "the replaced objects were not saved, because " + because + "; they stay on claim " + model.OtherClaim(f.Claim) + ", and the next restore saves them first"
 }
 
-// isUnreadable reports whether all attempts to read the replaced claim have failed in the isolated data grid for
-// unreadableClaimTimeout. The time starts over while the unit itself is down, as after a power cut, because failures
-// then say nothing about the claim.
+// isUnreadable reports whether the temporary data grid that reads the replaced claim has failed in every attempt for
+// unreadableClaimTimeout. err is the result of the latest attempt. The time starts over while the unit itself is down,
+// as after a power cut, because failures then say nothing about the claim.
 func (w *worker) isUnreadable(f *facts, err error) bool {
 	code := model.CodeOf(err)
 	isOfGrid := errors.Is(err, kube.ErrNotYet) || code == model.CodeClusterFailed || code == model.CodeTooLarge
@@ -71,9 +72,9 @@ func (w *worker) isUnreadable(f *facts, err error) bool {
 	return !w.unreadableSince.IsZero() && time.Since(w.unreadableSince) >= unreadableClaimTimeout
 }
 
-// save backs up the objects on a replaced claim, and annotates the claim with the backup's id. heir is the id of the
-// backup that replaced those objects: entries that it lacks count as lost. If heir is "", a person has given the
-// objects up.
+// save backs up the objects on a replaced claim, and annotates the claim with the new backup's id. heir is the id of
+// the backup that was restored in place of those objects. Entries that are on the claim but not in heir then count as
+// lost. If heir is "", a person has chosen to discard the objects.
 func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, claim, heir string) error {
 	if w.saved == "" {
 		grid, err := site.Open(ctx, claim, false)

@@ -45,8 +45,9 @@ type worker struct {
 	hasBegunTransfer bool
 	filling          filling
 	recovery         recoveryState
-	// saved is the id of a backup of the replaced objects, kept until their claim is annotated with it. unreadableSince
-	// is when the attempts to read that claim began to fail.
+	// A restore moves the data grid to a new claim (PersistentVolumeClaim), and backs up the objects on the old one.
+	// saved is the id of that backup, kept here until the old claim is annotated with it. unreadableSince is when the
+	// attempts to read the old claim began to fail.
 	saved           string
 	unreadableSince time.Time
 }
@@ -158,8 +159,9 @@ func (w *worker) runStep(ctx context.Context, f *facts) error {
 	}
 }
 
-// cancel cleans up in the cluster, and records the end of the restore. It asks the cluster whether the switch to the
-// new claim has already happened, because a record that came back with a backup of the control plane may not say so.
+// cancel cleans up in the cluster, and records the end of the restore. If the data grid has already moved to the new
+// claim, the restore continues instead. cancel asks the cluster about that, because the record may be outdated if the
+// control plane was restored from a backup.
 func (w *worker) cancel(ctx context.Context, f *facts, site *kube.Restoration) error {
 	if err := site.Discard(ctx); err != nil {
 		return err
@@ -196,8 +198,8 @@ func (w *worker) releaseSlot() {
 	}
 }
 
-// transfer connects to an isolated data grid, and calls move to write or read its objects. what is the status message
-// during the transfer.
+// transfer connects to the temporary, isolated data grid that the restore runs on a claim, and calls move to write or
+// read its objects. what is the status message during the transfer.
 func (w *worker) transfer(ctx context.Context, grid model.RunningGrid, what string, move func(*grids.Map) error) error {
 	if err := w.acquireSlot(ctx); err != nil {
 		return err

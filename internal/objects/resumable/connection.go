@@ -22,7 +22,7 @@ const (
 	// for idleTimeout.
 	heartbeatInterval, idleTimeout = 10 * time.Second, 45 * time.Second
 	// closeTimeout is how long a connection stays open after the stream has ended, so that the peer can receive the
-	// frame with endMark.
+	// last frame, whose length field is endMark.
 	closeTimeout = 2 * time.Second
 )
 

@@ -3,7 +3,8 @@
 //
 // A sender keeps its bytes until the peer has read them, and sends them again on the next connection. It measures the
 // round-trip time, and limits the bytes in flight so that other traffic is delayed by about half a second (window.go).
-// The frame format (connection.go) must never change, because sites keep running the guards of older releases.
+// The frame format (connection.go) must never change, because one end runs in a sidecar of a site's data grid, and that
+// sidecar may be of an older release.
 package resumable
 
 import (

@@ -1,11 +1,13 @@
-// Package shardfiles reads the objects of a data grid from its files. Package fjall gives it the records, and this one
-// knows what the platform stores in them. A key is an id, a zero byte and a kind:
+// Package shardfiles reads the objects of a data grid from its files. Package fjall reads the key-value records of
+// those files, and this package decodes the objects in them. A key consists of an object id, a zero byte, and one of
+// the suffixes on the left. The right side describes the value:
 //
 //	0x00                  metadata: version (8 bytes), deleted (1), number of attributes (2), attributes
-//	0x01                  triggers, as in a call
+//	0x01                  triggers, encoded as in the data grid's gRPC calls
 //	0x11, length, name    an entry: length, data, type
 //
-// Anything else is an error, because it may be an object in a newer form. A restore also writes such records (spool.go).
+// Anything else is an error, because it may be an object in a newer form. A restore also writes such records
+// (spool.go).
 package shardfiles
 
 import (
@@ -22,7 +24,7 @@ import (
 const (
 	metadataKey, triggersKey, entryKind = "\x00", "\x01", "\x11"
 	metadataBytes, deletedAt            = 11, 8
-	// The types of values.
+	// The last byte of an entry's record gives the type of its value: plain bytes, or a CRDT map.
 	byteType, crdtMapType = "\x00", "\x01"
 )
 
@@ -65,8 +67,8 @@ func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error)
 }
 
 // continuesID takes the part of a key after its first zero byte, and reports whether that zero byte is part of the
-// object's id. isOfEntry reports whether the key then belongs to an entry. A WebAssembly module can write such ids, but
-// their keys are ambiguous.
+// object's id instead of ending it. If so, isOfEntry reports whether the key is that of an entry. A WebAssembly module
+// can write ids that contain a zero byte, but the keys of such objects are ambiguous.
 func continuesID(key []byte) (continues, isOfEntry bool) {
 	for _, rest, more := bytes.Cut(key, []byte{0}); more; _, rest, more = bytes.Cut(rest, []byte{0}) {
 		name, isEntry := bytes.CutPrefix(rest, []byte(entryKind))
@@ -98,7 +100,8 @@ func newObject(id string) *object {
 func (o *object) add(key []byte, r fjall.Record) bool {
 	o.Sequence = max(o.Sequence, r.Sequence+1)
 	if name, isEntry := bytes.CutPrefix(key, []byte(entryKind)); isEntry {
-		// The platform writes an object entry by entry, and its metadata last.
+		// The platform writes an object entry by entry, and its metadata last. So an entry that is newer than the
+		// metadata may belong to an unfinished write.
 		o.IsContentUncertain = o.IsContentUncertain || r.Sequence >= o.settled
 		return r.Deleted || o.addEntry(name, r.Value)
 	}

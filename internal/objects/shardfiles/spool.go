@@ -20,8 +20,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Some objects can't be written through the data grid's API. During a restore, they are spooled in a folder beside
-// their shard, with one file for each batch.
+// Some objects can't be written through the data grid's API. A restore stores them in a folder beside their shard (the
+// spool), with one file for each batch, until Unspool adds them to the shard's files. These are the name suffixes of
+// that folder and its files.
 const spoolSuffix, batchSuffix = ".spool", ".jsonl"
 
 // Spool stores a batch of objects in the shard's spool folder, until Unspool adds them to the shard. It implements a
@@ -43,7 +44,8 @@ func (v *Volume) Spool(of guarded.Shard, batch []model.Object) error {
 }
 
 // Unspool moves the spooled objects into the files of a shard, while no data grid runs. It may be interrupted and
-// repeated. It also drops the spool after a failure, because the restore then finds a difference, and spools again.
+// repeated. It deletes the spool even after a failure, because the restore then notices that the shard differs from the
+// backup, and spools the objects again.
 func Unspool(ctx context.Context, folder string) error {
 	spool := os.DirFS(folder + spoolSuffix)
 	names, err := fs.Glob(spool, "*"+batchSuffix)

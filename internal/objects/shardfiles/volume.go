@@ -24,7 +24,7 @@ type Volume struct {
 	shards map[guarded.Shard]*shard
 }
 
-// shard has the newest snapshot of a shard, which may be closed, and counts the open ones.
+// shard holds the newest snapshot of a shard, which may already be closed. open counts the shard's open snapshots.
 type shard struct {
 	newest *fjall.Snapshot
 	open   int

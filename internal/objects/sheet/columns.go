@@ -133,7 +133,7 @@ func (c *column) observe(at cell) {
 }
 
 // chooseTypes decides the type of each column, and the file's decimal sign. A column becomes numeric if at least half
-// of its cells look like numbers, so that its other cells are refused.
+// of its cells look like numbers. Its other cells are then refused, instead of turning the whole column into text.
 func (t *table) chooseTypes() error {
 	var point, comma cell
 	var titles []string
@@ -197,8 +197,9 @@ func (t *table) numberOf(c *column, at cell) ([]byte, *fault) {
 	}
 	second := other.read(at.text)
 	isTwofold := second != "" && second != number
-	// Files with semicolons as separators normally have decimal commas. In such a file, a point in another column does
-	// not prove a decimal point: it may be part of a version such as 5.3.
+	// Refuse a number such as 1.234, which has two readings, unless the file's decimal sign is certain. Files with
+	// semicolons as separators normally have decimal commas. In such a file, a point in another column does not prove a
+	// decimal point: it may be part of a version such as 5.3.
 	if isTwofold && (t.decimal == nil || t.decimal == withPoint && t.separator == ';') {
 		return nil, c.fault(at, "can mean %s or %s; save the column without a thousands separator, or with two or four decimals", number, second)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file gathers the bad rows of a table, so that one refusal names all that must change.
+// This file collects the bad rows of a table, so that a single error can list everything that the user must fix.
 
 const (
 	// The error lists the first maxListedRows bad rows. It lists a later row only if that row has a new kind of fault,
@@ -87,7 +87,7 @@ func (t *table) refuseFaults() error {
 	return refusal("the table is refused:\n  %s", strings.Join(lines, "\n  "))
 }
 
-// emptyIDColumn returns a column of the id that no row fills, or nil.
+// emptyIDColumn returns a column that is needed to form the object ids but is empty in all rows, or nil.
 func (t *table) emptyIDColumn() *column {
 	for i := range t.used {
 		if c := &t.used[i]; c.isID && c.filled == 0 && t.rows > 0 {

@@ -90,8 +90,8 @@ func (g *grid) read(visit func(row int, cells []string) error) error {
 	return err
 }
 
-// findHeader finds the header, which is the first row that names the columns of the id. It chooses the separator that
-// splits that row into the most cells.
+// findHeader finds the header, which is the first row that contains the names of all columns that form the object ids
+// (t.idNames). It chooses the separator that splits that row into the most cells.
 func (t *table) findHeader() error {
 	separators := []rune(",;\t")
 	if t.separator != 0 {
@@ -127,7 +127,7 @@ func (t *table) findHeader() error {
 	return cmp.Or(t.readColumns(header), t.read(func(int, []string) error { return nil }))
 }
 
-// placesIn returns the indexes of the id's columns in a header, with -1 for a missing column.
+// placesIn returns the index in header of each column that forms the object ids, with -1 for a missing column.
 func (t *table) placesIn(header []string) (places []int) {
 	for _, name := range t.idNames {
 		places = append(places, slices.IndexFunc(header, func(title string) bool { return strings.EqualFold(columnOf(title).name, name) }))

@@ -16,8 +16,8 @@ import (
 // a row. Text names the row, and says how to fix the table.
 type Warning struct{ Entry, ID, Text string }
 
-// maxRowWarnings bounds the memory for warnings about rows. minSummands is how many rows a total must add up, so that
-// the prices 1, 2 and 3 don't look like two rows and their sum.
+// maxRowWarnings bounds the memory for warnings about rows. minSummands is the minimum number of rows that a value must
+// be the sum of to count as a total. With fewer, the prices 1, 2 and 3 would look like two rows and their sum.
 const maxRowWarnings, minSummands = 1000, 3
 
 // amount matches a number with a short word or a currency sign before or after it. It does not match a code such as
@@ -96,7 +96,8 @@ func (t *table) mayBeSum(row int, cells []string) bool {
 	return row == t.lastRow || !strings.ContainsAny(cells[t.idPlaces[0]], digits) || slices.ContainsFunc(cells, isTotal)
 }
 
-// hasOnlyID reports whether the table has columns besides those of the id, and the row leaves them all empty.
+// hasOnlyID reports whether a row fills only the columns that form its object id. It returns false if the table has no
+// other columns.
 func (t *table) hasOnlyID(cells []string) bool {
 	for i, text := range cells {
 		if text != "" && !slices.Contains(t.idPlaces, i) {

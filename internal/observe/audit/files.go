@@ -74,8 +74,8 @@ func newest(dir string) (head Head, name string, size int64, err error) {
 	return head, "", 0, nil
 }
 
-// dropBegun empties the newest file in dir if its first line is incomplete. The process was killed
-// while writing that line, and the log may continue in the previous file.
+// dropBegun empties the newest file in dir if its first line is incomplete. That happens if the process was killed
+// while it wrote that line. New records may then be appended to the file before it.
 func dropBegun(dir string) error {
 	names, err := files(dir)
 	if err != nil || len(names) == 0 {
@@ -107,7 +107,7 @@ func lastLine(path string) (head Head, end int64, err error) {
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
 	lines := bytes.Split(bytes.TrimSuffix(whole, []byte("\n")), []byte("\n"))
 	for _, line := range slices.Backward(lines) {
-		// Continue the log after this line even if its hash is wrong. Check will report the altered line.
+		// New records are appended after this line even if its hash is wrong. Check will report the altered line.
 		if _, found, _ := parseLine(line); found.Sequence > 0 {
 			return found, from + int64(len(whole)), nil
 		}

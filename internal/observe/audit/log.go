@@ -52,7 +52,8 @@ type Log struct {
 
 	written, dropped *metrics.Counter
 	lock             *os.File
-	// w and short belong to the writer goroutine. short is true if no disk space is reserved.
+	// w and short belong to the writer goroutine. short is true if the disk space that w should keep in reserve for a
+	// full disk is used up, or could not be reserved.
 	w     writer
 	short bool
 }
@@ -130,7 +131,8 @@ func (l *Log) Head() Head {
 	return Head{}
 }
 
-// FinishedFiles delivers the last line of each completed file. A slow receiver misses some.
+// FinishedFiles returns a channel that receives the sequence number and hash of a file's last line whenever the log
+// moves on to a new file. A slow receiver misses some.
 func (l *Log) FinishedFiles() <-chan Head { return l.finished }
 
 // Close writes the pending records, as far as the disk accepts them, and stops the writer.

@@ -24,7 +24,7 @@ const (
 	Login Event = "login"
 	// Backup is a backup that was created or restored.
 	Backup Event = "backup"
-	// Socket is a request through the node's own socket, and Read is any other read request.
+	// Socket is a request through the node's local Unix socket, and Read is any other read request.
 	Socket Event = "socket"
 	Read   Event = "read"
 	// Opened and Closed record that the node opened and closed the audit log. The log covers the time between them.

@@ -4,9 +4,9 @@ import (
 	"os"
 )
 
-// replaceVanished recreates files that a person or a log rotation deleted, moved or emptied.
-// Otherwise records would go into a file that nobody can open. The hash chain continues, so the
-// check shows the gap.
+// replaceVanished recreates the audit file and the folder's lock file if a person or a log rotation has deleted, moved
+// or emptied them. Otherwise records would go into a file that nobody can open. The new file continues the chain of
+// line hashes, so Check reports the lines that are gone.
 func (l *Log) replaceVanished() error {
 	if !inPlace(l.lock, 0) {
 		if err := os.MkdirAll(l.cfg.Dir, 0o700); err != nil {

@@ -14,8 +14,8 @@ import (
 const (
 	// batchBytes is how much is written at once.
 	batchBytes = 256 << 10
-	// reserveBytes is disk space that is freed when the disk is full, so that the records already
-	// queued can still be written. It is more than the queue holds.
+	// reserveBytes is the size of a file that holds disk space in reserve. The file is deleted when the disk is full,
+	// so that the records that already wait to be written still fit. It is larger than a full queue of such records.
 	reserveBytes = 8 << 20
 )
 
@@ -27,8 +27,8 @@ type writer struct {
 	// synced.
 	size  int64
 	dirty bool
-	// batch is the data to write next, and records counts its records. next is the head after the
-	// batch, and onDisk is the head before it.
+	// batch is the data to write next, and records counts its records. next is the sequence number and hash of the
+	// batch's last line, and onDisk is the same for the last line before the batch.
 	batch        []byte
 	records      int
 	next, onDisk Head
@@ -37,7 +37,7 @@ type writer struct {
 	finished Head
 }
 
-// open finds where to continue.
+// open finds the end of the existing audit log, and prepares to append there.
 func (w *writer) open(cfg Config) error {
 	w.cfg = cfg
 	if err := dropBegun(cfg.Dir); err != nil {
@@ -135,7 +135,7 @@ func (w *writer) fault(path string) error {
 
 func (w *writer) path(name string) string { return filepath.Join(w.cfg.Dir, name) }
 
-// rotate starts a new file at the next line.
+// rotate starts a new file, which is named after the sequence number of the next line.
 func (w *writer) rotate() error {
 	path := w.path(fileName(w.onDisk.Sequence + 1))
 	if err := w.fault(path); err != nil {
@@ -171,8 +171,9 @@ func (w *writer) prune() error {
 	return err
 }
 
-// reserve sets disk space aside for the records that arrive while the disk fills up, if changes are
-// refused on a full disk. It reports whether the required space is reserved.
+// reserve sets disk space aside for the records that arrive while the disk fills up. That is needed only if the node is
+// configured to refuse changes that it can't record (config.AuditRefuse). It returns false if the space is needed and
+// could not be reserved.
 func (w *writer) reserve() bool {
 	if w.reserved || w.cfg.OnFull != config.AuditRefuse {
 		return true

@@ -21,7 +21,7 @@ const MaxProfileDuration = time.Minute
 
 const (
 	// These are the sampling rates. The block profile takes one sample per blockedNanoseconds of blocking. The mutex
-	// profile samples one in every contended lock contentions.
+	// profile samples the fraction 1/contended of all lock contentions.
 	blockedNanoseconds = 10_000
 	contended          = 10
 )
@@ -61,8 +61,7 @@ func CheckProfile(name string, span time.Duration) error {
 	return nil
 }
 
-// profiling is held while a profile is recorded. Profiling has a cost, and concurrent profiles
-// distort each other.
+// profiling is locked while a profile is recorded. Profiling has a cost, and concurrent profiles distort each other.
 var profiling sync.Mutex
 
 // Profile writes a profile of this process, in pprof format. Profiles that cover a period are

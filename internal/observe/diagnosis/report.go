@@ -21,8 +21,8 @@ type Part struct {
 // problemsName is the file that lists the missing and incomplete parts.
 const problemsName = "problems.txt"
 
-// binary reports whether a part is binary. Such parts contain no text that could be masked, and
-// none that came from outside.
+// binary reports whether the part with the given name is binary, as a profile is. Secrets are not masked in such parts.
+// They contain no text from outside the program, so they can't contain any.
 func binary(name string) bool { return strings.HasSuffix(name, ".pprof") }
 
 // Report writes the parts, one after another, into a tar archive. mask hides the secrets that the

@@ -74,8 +74,8 @@ func Describe(samples []byte, open bool) []byte {
 	return out.Bytes()
 }
 
-// withoutSpaces removes the spaces that the library writes between labels in some process metrics.
-// OpenMetrics allows none, and Prometheus drops the whole response if it finds one.
+// withoutSpaces removes the spaces that the metrics library (VictoriaMetrics) writes between labels in some process
+// metrics. OpenMetrics allows none, and Prometheus drops the whole response if it finds one.
 func withoutSpaces(line []byte) []byte {
 	if !bytes.Contains(line, []byte(", ")) {
 		return line

@@ -13,7 +13,7 @@ import (
 const (
 	// maxWaiting is how many ended spans may wait for the collector. They take a few megabytes.
 	maxWaiting = 4096
-	// warnEvery is the interval between warnings that the collector accepts nothing.
+	// warnEvery is the minimum interval between logged warnings while sending spans to the collector fails.
 	warnEvery = 10 * time.Minute
 )
 

@@ -21,7 +21,7 @@ const (
 	RequestID  = "oprc.request_id"
 	Leader     = "oprc.leader"
 	Index      = "oprc.index"
-	// Commands is the number of commands that share a log entry.
+	// Commands is the attribute for the number of commands that share a Raft log entry.
 	Commands = "oprc.commands"
 )
 

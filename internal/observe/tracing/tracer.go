@@ -76,7 +76,8 @@ func (t *Tracer) Close(ctx context.Context) error {
 		return nil
 	}
 	defer context.AfterFunc(ctx, t.queue.giveUp)()
-	// The library would leak its goroutine if the context were canceled.
+	// Don't pass on the cancellation of ctx, because the OpenTelemetry SDK would then leak its goroutine. The call
+	// above stops the sending instead when ctx ends.
 	if err := t.provider.Shutdown(context.WithoutCancel(ctx)); err != nil {
 		return fmt.Errorf("stop sending traces: %w", err)
 	}

@@ -21,7 +21,8 @@ import (
 // when fn and all goroutines that fn started have finished. The context passed to fn is canceled
 // when fn returns. Run must not be called from code that already runs in synthetic time.
 func Run(start time.Time, fn func(ctx context.Context)) {
-	// A T that belongs to no test is enough, because synctest only checks whether it failed.
+	// synctest needs a testing.T. One that belongs to no test is enough, because synctest only checks whether it
+	// failed.
 	synctest.Test(new(testing.T), func(*testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()

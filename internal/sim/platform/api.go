@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Request is a call to the API server of a cluster, about one kind in its namespace.
+// Request is a call to the simulated Kubernetes API server of a cluster. It concerns one kind of resource in the
+// cluster's namespace.
 type Request struct {
 	// Verb is get, list, create, patch or delete. Kind is the resource's name as in URL paths, such as deployments.
 	Verb, Kind, Name string
@@ -116,7 +117,7 @@ func (c *Cluster) names(k kind) []string {
 	return names
 }
 
-// find returns an object, or nil.
+// find returns the Kubernetes object with the given kind and name, or nil.
 func (c *Cluster) find(k kind, name string) *resource {
 	switch k {
 	case classRuntimes:
@@ -214,8 +215,8 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 	return Result{Body: c.show(k, r.Name), Unit: c.unitOf(k, r.Name), Changed: err == nil && present.version != before}, err
 }
 
-// edits returns a function that applies a patch to an object's body. Only an apply takes ownership
-// of fields.
+// edits returns a function that applies a patch to an object's body. Only a server-side apply makes its field manager
+// the owner of the fields that it sets.
 func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, error) {
 	writable := tree{}
 	if spec, given := patch["spec"]; given {
@@ -244,7 +245,7 @@ func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, erro
 		fmt.Sprintf("the body of the request was in an unknown format - accepted media types include: %s, %s", patchMerge, patchApply)}
 }
 
-// createApplied creates an object that is applied but does not exist yet.
+// createApplied handles a server-side apply to an object that does not exist yet, by creating the object.
 func (c *Cluster) createApplied(k kind, name, manager string, config tree) error {
 	metadata := tree{}
 	for _, name := range []string{"labels", "annotations", "ownerReferences"} {

@@ -25,7 +25,7 @@ type callAnswer struct {
 	Object    string `json:"object,omitempty"`
 	// Calls counts the calls on the object, including this one.
 	Calls int `json:"calls,omitempty"`
-	// The payload is in Data if it is JSON, and otherwise in Bytes.
+	// The call's request payload is echoed in Data if it is JSON, and otherwise in Bytes.
 	Data  json.RawMessage `json:"data,omitempty"`
 	Bytes []byte          `json:"data_base64,omitempty"`
 	FunctionResponse
@@ -38,8 +38,8 @@ func FailedResult(status model.CallStatus, message string) model.CallResult {
 }
 
 // Call runs a method, as a call to the data grid's gRPC port does. A call on an object increments the object's entry
-// "calls", and does not normalise the id. A returned *Refusal stands for an error that the data grid reports as a gRPC
-// status.
+// "calls". It uses the object's id as given, without validating or lower-casing it. A returned *Refusal stands for an
+// error that the data grid reports as a gRPC status.
 func (g Process) Call(collection string, call model.Call) (result model.CallResult, err error) {
 	err = g.do(func() error {
 		result, err = g.cluster.call(g.open(collection, call.Partition), collection, call)
@@ -61,7 +61,8 @@ func (c *Cluster) call(s *gridCollection, collection string, call model.Call) (m
 	runs := s.pod
 	switch {
 	case s.modules != nil && (r.module == "" || s.lacksModule(call.Partition, r)):
-		// Like the real data grid, one that has any WebAssembly modules looks for every method in those modules.
+		// As on the real platform, a data grid that has any WebAssembly modules looks for every method in those
+		// modules. So a method without a loaded module fails, even if a container implements it.
 		return model.CallResult{}, &Refusal{Status: 500, Reason: "InternalError", Message: "WASM module not loaded for fn_id=" + call.Method}
 	case r.url == "":
 		return model.CallResult{}, notFound("No func %s on class %s exists", call.Method, collection)

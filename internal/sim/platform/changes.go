@@ -26,7 +26,8 @@ type loggedChange struct {
 	object  *resource
 }
 
-// touch gives an object a new version, and tells the watches.
+// touch gives a Kubernetes object a new resourceVersion. For a pod or a Deployment, it also logs the change and wakes
+// the watches.
 func (c *Cluster) touch(r *resource) {
 	c.platform.number++
 	r.version = c.platform.number

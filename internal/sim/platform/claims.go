@@ -17,7 +17,7 @@ const (
 	// the disk options. With OldDataGrid, only the data grids are that old.
 	OldPlatformRelease VolumeFault = "old-release"
 	OldDataGrid        VolumeFault = "old-data-grid"
-	// NoClaimOrLogAccess simulates an RBAC Role without permissions for claims and pod logs.
+	// NoClaimOrLogAccess simulates an RBAC Role without permissions for claims (PersistentVolumeClaims) and pod logs.
 	NoClaimOrLogAccess    VolumeFault = "old-role"
 	NoDefaultStorageClass VolumeFault = "no-default-class"
 	ClaimsNeverBind       VolumeFault = "never-binds"
@@ -30,8 +30,8 @@ const (
 	OpenShift VolumeFault = "openshift"
 	// TornJournal simulates damaged journal files, so a data grid fails to reopen each shard that has objects.
 	TornJournal VolumeFault = "torn-journal"
-	// DiskFull, DiskWasFull and GridHangs only change what the guards report: a full disk, a disk that was full
-	// earlier, or a hanging data grid. The simulated data grids keep working.
+	// DiskFull, DiskWasFull and GridHangs only change what the guards (the sidecars in the data grids' pods) report: a
+	// full disk, a disk that was full earlier, or a hanging data grid. The simulated data grids keep working.
 	DiskFull    VolumeFault = "disk-full"
 	DiskWasFull VolumeFault = "disk-was-full"
 	GridHangs   VolumeFault = "grid-hangs"
@@ -51,7 +51,7 @@ func (f VolumeFault) Validate() error {
 	return nil
 }
 
-// storageClass is the only storage class, and the default. It binds on first use.
+// storageClass is the only storage class, and the default. Its claims are bound when a pod first uses them.
 const storageClass = "standard"
 
 // claim is a PersistentVolumeClaim with the content of its volume.

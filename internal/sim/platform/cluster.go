@@ -31,7 +31,7 @@ type Cluster struct {
 	missing  func(secret string) bool
 	unlinked func() bool
 
-	// The platform's mutex guards the following fields.
+	// Platform.mu guards the following fields. runtimes holds the ClassRuntime resource of each unit, by name.
 	runtimes    map[string]*classRuntime
 	deployments map[string]*deployment
 	pods        map[string]*pod
@@ -47,13 +47,14 @@ type Cluster struct {
 	rotations map[string]int
 	// roundRobin is the counter that spreads calls over the pods of a function.
 	roundRobin int
-	// downloads are the modules that data grids wait for.
+	// downloads lists the WebAssembly modules that data grids wait for, and that have yet to be downloaded.
 	downloads []Download
 	changes   changeLog
 }
 
-// AddCluster adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,
-// volumes, missing and unlinked return the current faults; they are called with the platform locked.
+// AddCluster adds a cluster, or returns the existing one with that name, as when its CRM restarts. The four functions
+// return the currently injected faults: how an image behaves, the fault of the volumes, whether a Secret is missing,
+// and whether the cluster is cut off from replication with other clusters. They are called with the platform locked.
 func (p *Platform) AddCluster(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool, unlinked func() bool) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()

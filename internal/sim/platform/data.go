@@ -19,11 +19,12 @@ const (
 // cursors.
 const cursorEnd = "\x00\x00"
 
-// Shard is a partition of a collection, as one process or a gateway serves it.
+// Shard is a handle for one partition of a collection. Its calls go directly to one data grid process, or through a
+// gateway.
 type Shard struct {
 	platform  *Platform
 	partition uint32
-	// do calls fn with the platform locked, and with the data grid that answers.
+	// do locks the platform, and calls fn with the collection as it is held by the data grid that serves the call.
 	do func(fn func(s *gridCollection) error) error
 }
 
@@ -72,7 +73,7 @@ func (h Shard) on(id string, fn func(s *gridCollection, at address, state object
 
 func (o object) visible() bool { return o.last != 0 && !o.deleted }
 
-// Get returns an object and its normalised id.
+// Get returns an object and its normalised (lower-case) id.
 func (h Shard) Get(id string) (normal string, c Contents, err error) {
 	err = h.on(id, func(_ *gridCollection, at address, state object) error {
 		if !state.visible() {
@@ -117,7 +118,8 @@ type Value struct {
 	Version *int
 }
 
-// GetValue reads an entry by its normalised key. It also reads what was written to a deleted id.
+// GetValue reads an entry by its normalised (lower-case) key. Unlike Get, it also finds entries that were written to an
+// object after the object was deleted.
 func (h Shard) GetValue(id, key string) (v Value, err error) {
 	err = h.on(id, func(_ *gridCollection, _ address, state object) error {
 		key, err := normalKey(key)

@@ -26,7 +26,8 @@ type deployment struct {
 	hashed uint64
 }
 
-// templateHash names the ReplicaSet of the current template. Every read of a Deployment needs it.
+// templateHash returns the hash of the current pod template, which names its ReplicaSet. It is cached, because every
+// read of a Deployment needs it.
 func (d *deployment) templateHash() string {
 	if d.hashed != d.generation {
 		d.hash, d.hashed = shortHash(at(d.body, "spec", "template")), d.generation
@@ -99,8 +100,8 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 	return err
 }
 
-// defaultPullPolicy fills in a container's imagePullPolicy, as the API server does. No manager owns the value,
-// so it stays when the image changes.
+// defaultPullPolicy fills in a container's imagePullPolicy, as the API server does. No field manager owns the value, so
+// it stays when the image changes.
 func defaultPullPolicy(container any) {
 	image := text(container, "image")
 	name, _, hasDigest := strings.Cut(image[strings.LastIndexByte(image, '/')+1:], "@")
@@ -246,7 +247,7 @@ func (d *deployment) forgetSets() {
 	}
 }
 
-// endSurplus stops the n least useful pods.
+// endSurplus stops n of the given pods. It picks unavailable pods first, and then the newest.
 func (c *Cluster) endSurplus(list []*pod, n int) {
 	if n <= 0 {
 		return
@@ -306,7 +307,7 @@ func (c *Cluster) deleteSet(set *replicaSet, orphan bool) {
 	c.roll(d)
 }
 
-// children are the Deployments of a class, by name.
+// children returns the Deployments that belong to a ClassRuntime, sorted by name.
 func (c *Cluster) children(r *classRuntime) []*deployment {
 	var list []*deployment
 	for _, name := range slices.Sorted(maps.Keys(c.owned[r.name])) {
@@ -315,7 +316,7 @@ func (c *Cluster) children(r *classRuntime) []*deployment {
 	return list
 }
 
-// deleteDeployment deletes a Deployment. Its pods get grace to stop, or their own grace period if
+// deleteDeployment deletes a Deployment. Its pods may take the duration grace to stop, or their own grace period if
 // grace is negative.
 func (c *Cluster) deleteDeployment(d *deployment, grace time.Duration) {
 	delete(c.deployments, d.name)

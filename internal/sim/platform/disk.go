@@ -11,8 +11,9 @@ type folder struct {
 	collection string
 	objects    map[address]object
 	locked     bool
-	// spool holds the objects of a restore that wait for an init container to add them to the shard. Platform.Save
-	// omits it, so restarting the simulator is like a power cut before the spool was synced.
+	// spool holds objects that a restore has stored beside the shard, until an init container adds them to the shard.
+	// Platform.Save omits it, so a restart of the simulator loses them, as a power cut would before they were synced to
+	// disk.
 	spool []Record
 }
 
@@ -48,7 +49,7 @@ func (c *Cluster) openDisk(s *gridCollection) {
 	}
 }
 
-// closeDisk leaves the objects of a stopping data grid on its volume.
+// closeDisk writes the objects of a stopping data grid to its volume, and unlocks the folders of its shards.
 func (c *Cluster) closeDisk(s *gridCollection) {
 	for at, state := range s.objects {
 		if f := s.folders[at.partition]; f != nil {

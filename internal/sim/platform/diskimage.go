@@ -7,21 +7,22 @@ import (
 	"slices"
 )
 
-// DiskImage has the files of all volumes of a cluster, by the names of their claims.
+// DiskImage holds the files of all volumes of a cluster, keyed by the names of their claims (PersistentVolumeClaims).
 type DiskImage map[string]volumeFiles
 
 // volumeFiles is the content of a volume.
 type volumeFiles struct {
 	folders map[string]*folder
-	// ledger is the file in which the guard lists the publications that the volume has.
+	// ledger is the content of a file that the guard (a sidecar in the data grid's pod) keeps. It lists the
+	// publications, which are named files of objects, that were delivered to the volume.
 	ledger string
-	// note is the file in which the guard records the sequence numbers up to which it has sent the volume's changes to
-	// the leader.
+	// note is the content of another file of the guard. The guard sends changed objects to the control plane's leader,
+	// and records there the sequence numbers up to which it has sent them.
 	note string
 	// replaced counts how often the claim's disk was replaced, so that each disk gets a different volume id.
 	replaced int
-	// id is set if the files come from a DiskImage, and is the id of the volume that they were first on. Platform.Save
-	// omits it.
+	// id is set only if the files were copied from another volume, through a DiskImage. It is the id of the original
+	// volume. Platform.Save omits it.
 	id string
 }
 

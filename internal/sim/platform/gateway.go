@@ -120,8 +120,8 @@ func (g Gateway) Get(class, id string) (data []byte, err error) {
 	return data, err
 }
 
-// List returns the ids of a class's objects, sorted. A data grid that assigned its own shards lists
-// each object once for every shard that it has of the partition.
+// List returns the ids of a class's objects, sorted. An id may appear several times: a data grid that was given no
+// shard assignments may create several shards for one partition, and then lists each object once per shard.
 func (g Gateway) List(class string) ([]string, error) {
 	p := g.cluster.platform
 	p.enter()
@@ -151,7 +151,7 @@ func (g Gateway) List(class string) ([]string, error) {
 	return ids, nil
 }
 
-// Invoke calls a function of a class, by its binding, on an object.
+// Invoke calls a function of a class on an object. binding is the method name under which the class binds the function.
 func (g Gateway) Invoke(class, id, binding string) (FunctionResponse, error) {
 	p := g.cluster.platform
 	p.enter()

@@ -25,8 +25,8 @@ type gridCollection struct {
 	pod     *pod
 	// shards holds the ids of this data grid's shards, by partition.
 	shards map[uint32][]uint64
-	// copies means that the data grid may replicate objects to and from others. joined means that it has received
-	// objects from them, or was the first.
+	// copies means that the data grid may replicate objects to and from its peers. joined means that it has received
+	// objects from a peer, or that it started as the first of its replication group.
 	copies, joined bool
 	objects        map[address]object
 	// ids holds the sorted ids of the objects, by partition.
@@ -40,8 +40,8 @@ type gridCollection struct {
 	copying bool
 	// folders holds the folder of each partition on the volume. It is nil if the data grid has no volume.
 	folders map[uint32]*folder
-	// modules holds the WebAssembly modules that the shards have compiled. dead holds the routes whose module failed to
-	// load.
+	// modules holds the WebAssembly modules that the shards have compiled. dead holds the routes (from a method's name
+	// to its function) whose module failed to load.
 	modules map[loadedModule]bool
 	dead    []deadRoute
 }
@@ -110,8 +110,8 @@ func (c *Cluster) startGrid(p *pod) {
 	c.loadModules(p)
 }
 
-// ownAssignments returns the assignments that a data grid creates if it is given none. A node may
-// get several shards of a partition, and then lists each object once per shard.
+// ownAssignments returns the assignments of shards to nodes that a data grid creates itself if it is given none. A node
+// may get several shards of a partition, and then lists each object once per shard.
 func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardAssignment {
 	list := make([]model.ShardAssignment, c.PartitionCount)
 	for i := range list {
@@ -207,8 +207,9 @@ func (p *Platform) copyOut(s *gridCollection) {
 	p.copyLater(s)
 }
 
-// settle gives two data grids the same state of an object. An object that only one of them has is copied. If their
-// states differ, the older state wins one time in three, and always if it was read from a disk.
+// settle replicates one object between two data grids, so that both have the same state of it. An object that only one
+// of them has is copied. If their states differ, the older state wins one time in three, and always if it was read from
+// a disk. That imitates how the real platform loses writes.
 func (p *Platform) settle(a, b *gridCollection, at address) {
 	if !a.pairs(b, at.partition) {
 		return

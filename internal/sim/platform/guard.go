@@ -7,9 +7,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file simulates a volume's guard and init container. The simulator runs only the first container of a pod. It
-// treats a second container as the guard, which runs whenever the first one does. An init container can keep the pod
-// from starting, and can add the objects that a restore has spooled to the volume.
+// This file simulates the guard, a sidecar in the data grid's pod that reports on the volume and serves its objects,
+// and the pod's init container. The simulator runs only the first container of a pod. It treats a second container as
+// the guard, which runs whenever the first one does. An init container can keep the pod from starting. It can also add
+// objects to the shards that a restore has stored beside them (spooled).
 
 // initContainer is the part of an init container that the simulator uses.
 type initContainer struct {
@@ -78,13 +79,15 @@ func (g Process) GuardReport() (disk model.UnitDisk, space model.DiskSpace, volu
 	return disk, space, volumeID, err
 }
 
-// GuardIsOutdated reports whether the guard's image has the tag outdated. Such a guard does not report knows_changes.
+// GuardIsOutdated reports whether the guard's image has the tag "outdated". That tag simulates an old guard, which does
+// not report the capability knows_changes.
 func (g Process) GuardIsOutdated() bool {
 	containers := g.pod.set.spec.Containers
 	return strings.HasSuffix(containers[len(containers)-1].Image, ":outdated")
 }
 
-// SetLedger replaces the volume's ledger, the file in which the guard lists the publications that the volume has.
+// SetLedger replaces the volume's ledger. That is the file in which the guard lists the publications (named files of
+// objects) that were delivered to the volume.
 func (g Process) SetLedger(text string) error {
 	return g.do(func() error {
 		if g.pod.claim == nil {
@@ -95,8 +98,9 @@ func (g Process) SetLedger(text string) error {
 	})
 }
 
-// ChangeCheckpoint returns the file in which the guard records the sequence numbers up to which it has sent the
-// volume's changes to the leader. If that file exists, written is the sequence number of the data grid's last write.
+// ChangeCheckpoint returns the content of the guard's checkpoint file. The guard sends changed objects to the control
+// plane's leader, and records in that file the sequence numbers up to which it has sent them. If the file exists,
+// written is the sequence number of the data grid's last write.
 func (g Process) ChangeCheckpoint() (text string, written uint64) {
 	_ = g.do(func() error { // SetEpochNote reports that the process has ended
 		if g.pod.claim != nil && g.pod.claim.note != "" {
@@ -110,8 +114,7 @@ func (g Process) ChangeCheckpoint() (text string, written uint64) {
 	return text, written
 }
 
-// SetChangeCheckpoint replaces the file in which the guard records the sequence numbers up to which it has sent the
-// volume's changes to the leader.
+// SetEpochNote replaces the content of the guard's checkpoint file; see ChangeCheckpoint.
 func (g Process) SetEpochNote(text string) error {
 	return g.do(func() error {
 		if g.pod.claim == nil {

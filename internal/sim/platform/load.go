@@ -11,8 +11,8 @@ import (
 )
 
 // Load restores the state that Save encoded into a platform that has no clusters yet. The platform continues as if it
-// had never stopped: no pod restarts, and the events that became due meanwhile run. The loaded clusters have no faults
-// until AddCluster is called for them.
+// had never stopped: no pod restarts, and the scheduled events that became due meanwhile are executed. The loaded
+// clusters have no injected faults until AddCluster is called for them.
 func (p *Platform) Load(data []byte) error {
 	var all saved
 	if err := json.Unmarshal(data, &all); err != nil {
@@ -133,8 +133,8 @@ func (c *Cluster) loadPod(one savedPod, objects stores) (err error) {
 	return c.resumeLoader(p, one.Steps)
 }
 
-// resumeLoader lets a loaded data grid continue to open its shards and load their modules. It repeats the step that was
-// in progress.
+// resumeLoader continues the startup of a data grid that was saved while it opened its shards and loaded their
+// WebAssembly modules. steps holds the remaining steps. The one that was in progress is repeated.
 func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
 	if len(steps) == 0 {
 		return nil
@@ -211,7 +211,8 @@ func (s stores) load(from savedObjects, place func(id string) uint32) (map[addre
 	return objects, nil
 }
 
-// resume schedules the next step of a loaded pod: it ends, starts or becomes available.
+// resume schedules what happens next to a pod that was loaded from the saved state: the pod ends, starts, or becomes
+// available.
 func (c *Cluster) resume(p *pod) {
 	platform, owner := c.platform, p.set.owner
 	switch {

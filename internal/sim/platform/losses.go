@@ -84,8 +84,8 @@ func (c *Cluster) endGrid(ending *pod) {
 			p.ended = append(p.ended, ended)
 			p.ended = p.ended[max(0, len(p.ended)-keptEnded):]
 		}
-		// Reproduce a bug of the real gateway: if the cluster had two data grids for the class, and the stopped one ran
-		// as a Zenoh peer, the gateway keeps querying the stopped one.
+		// Reproduce a bug of the real gateway. If the cluster had two data grids for the class, and the one that stops
+		// was in peer mode of Zenoh (the platform's messaging layer), the gateway keeps querying the stopped one.
 		wasPeer := ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && !ending.set.spec.isIsolated()
 		if !ending.early && wasPeer && slices.ContainsFunc(rest, func(other *gridCollection) bool { return other.cluster == c }) {
 			c.staleRoutes[s.Name] = true
@@ -97,8 +97,9 @@ func (c *Cluster) endGrid(ending *pod) {
 	ending.grid, ending.gridEnded = nil, nil
 }
 
-// lostWith counts the objects (0 or 1) and the writes that are lost when a data grid with this state of an object
-// stops. rest holds the remaining data grids.
+// lostWith is called for each object of a data grid that stops. state is that data grid's copy of the object, and rest
+// holds the remaining data grids. It returns how many objects (0 or 1) and writes are lost because none of the
+// remaining data grids has them.
 func lostWith(state object, at address, rest []*gridCollection) (objects, writes int) {
 	var best object
 	for _, other := range rest {

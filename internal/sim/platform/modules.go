@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// This file simulates how a data grid loads WebAssembly modules. It opens its shards one after the other. Each shard
-// downloads and compiles every module, with one attempt for each route. A failure is only logged, and that route stays
-// without its module.
+// This file simulates how a data grid loads WebAssembly modules. A data grid opens its shards one after the other. Each
+// shard downloads and compiles every module, with one attempt for each route (the mapping from a method's name to its
+// function). A failure is only logged, and that route stays without its module.
 
 // moduleScheme begins the URL of a route whose function runs inside the data grid.
 const moduleScheme = "wasm://"
@@ -55,7 +55,8 @@ type Download struct {
 	loader *loader
 }
 
-// loadModules closes the shards of a starting data grid that have modules, and begins to open them.
+// loadModules begins to load the WebAssembly modules of a starting data grid. Each shard that needs modules is marked
+// as not open until it has tried to load them all.
 func (c *Cluster) loadModules(p *pod) {
 	l := &loader{pod: p, since: c.platform.time}
 	for _, s := range p.grid {
@@ -80,7 +81,7 @@ func (c *Cluster) loadModules(p *pod) {
 	}
 }
 
-// alive reports whether the process of a loader still runs.
+// alive reports whether the data grid process that the loader belongs to still runs.
 func (l *loader) alive() bool { return slices.Contains(l.pod.grid, l.steps[0].share) }
 
 // load does the next steps, until one has to wait for a download or a compilation.
@@ -105,7 +106,8 @@ func (c *Cluster) load(l *loader) {
 	}
 }
 
-// NextDownload takes a download that a data grid of the cluster waits for.
+// NextDownload removes the next pending download from the cluster's queue, and returns it. found is false if no data
+// grid waits for a download.
 func (c *Cluster) NextDownload() (d Download, found bool) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -137,8 +139,8 @@ func (c *Cluster) FinishDownload(d Download, start []byte, failure string) {
 	}
 }
 
-// compile finishes the loader's current step after the compile delay. The delay counts from when the download was due,
-// so that it does not matter how late the caller fetched the module.
+// compile finishes the loader's current step after Delays.Compile. That delay counts from the start of the step, not
+// from the end of the download, so that it does not matter how late the caller of NextDownload fetched the module.
 func (c *Cluster) compile(l *loader) {
 	p, step := c.platform, l.steps[0]
 	l.since = l.since.Add(p.real(p.cfg.Delays.Compile))
@@ -168,8 +170,8 @@ func (c *Cluster) logFailure(step loadStep, cause string) {
 		"fn_id", step.route.binding, "url", step.route.module, "error", cause)
 }
 
-// trace logs a line in the real data grid's format, with ANSI colours. fields holds alternating names and values. Of
-// the log filter in ODGM_LOG, trace honours only a level at its start.
+// trace logs a line in the real data grid's format, with ANSI colours. fields holds alternating names and values. The
+// pod's variable ODGM_LOG holds a log filter, of which trace honours only a leading level, such as warn.
 func (c *Cluster) trace(p *pod, level, target, message string, fields ...string) {
 	switch filter, _, _ := strings.Cut(strings.ToLower(p.set.spec.env("ODGM_LOG")), ","); {
 	case filter == "off", filter == "error", filter == "warn" && level != "WARN":

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// These constants limit what the data grids of all clusters hold together. The limits are high enough for the benchmark
-// of 30 shops with a year of sales. entryCost is the bytes that an entry takes beyond its key and its value.
+// These constants limit the objects that the simulated data grids of all clusters hold together. The limits are high
+// enough for a benchmark that simulates 30 shops with a year of sales. entryCost is the bytes that an entry takes
+// beyond its key and its value.
 const (
 	maxObjects = 4_000_000
 	maxBytes   = 2 << 30
@@ -40,13 +41,13 @@ type Contents struct {
 	Triggers []byte `json:",omitzero"`
 }
 
-// object is one state of an object.
+// object is the state of an object in one data grid at one time.
 type object struct {
 	Contents
 	// writes is the object's version. last is the platform-wide sequence number of the write that led to this state.
 	writes int
 	last   uint64
-	// deleted hides the object permanently. Later writes succeed, but leave it set.
+	// deleted hides the object permanently. Later writes to the object succeed, but do not clear this flag.
 	deleted bool
 	// fromDisk means that this state was read from a volume at startup, and has not been replicated since.
 	fromDisk bool
@@ -70,8 +71,8 @@ func (c Contents) Entry(key string) (e Entry, found bool) {
 
 func byKey(a, b Entry) int { return strings.Compare(a.Key, b.Key) }
 
-// with returns the state after a write of entries, which keeps the others. If a key comes twice,
-// the last one counts. A write without entries leaves the version as it is.
+// with returns the object's state after the given entries are written. The object keeps its other entries. If a key
+// comes twice, the last one counts. A write without entries leaves the version as it is.
 func (o object) with(entries ...Entry) object {
 	if len(entries) == 0 {
 		return o

@@ -11,24 +11,26 @@ import (
 
 // Config describes a platform. The zero value matches measurements of the real platform.
 type Config struct {
-	// SecondLength is the real duration of one platform second; default time.Second. All delays are in
-	// platform time, so tests only need to shorten this.
+	// SecondLength is the real duration of one second of simulated time (platform time); default time.Second. All
+	// delays are in platform time, so tests only need to shorten this.
 	SecondLength time.Duration
 	Delays       Delays
-	// DisableCRMStateMachine simulates CRMs that run without OPRC_CRM_FEATURES_FSM. They apply each class over and
-	// over, and no class gets past Progressing.
+	// DisableCRMStateMachine simulates CRMs that run without the feature flag OPRC_CRM_FEATURES_FSM. They apply the
+	// Kubernetes Deployments of each class over and over, and the status of a class never gets past Progressing.
 	DisableCRMStateMachine bool
-	// ApplyTwice makes the CRMs apply a new class twice. Each apply orders the class's routes randomly, so about half
-	// of the classes with two or more routes then start with two data grids.
+	// ApplyTwice makes the CRMs apply the Kubernetes Deployments of a new class twice. Each apply lists the class's
+	// routes (from method names to functions) in random order in the data grid's environment, and another order causes
+	// a second pod. So about half of the classes with two or more routes start with two data grids.
 	ApplyTwice bool
-	// Seed is the seed for random choices: the order of routes, and which of two states of an
-	// object wins.
+	// Seed is the seed for random choices: the order of a class's routes, and which copy of an object wins when two
+	// replicating data grids disagree.
 	Seed uint64
 	// Now is the clock; default time.Now.
 	Now func() time.Time
 }
 
-// Delays are how long things take, in platform time. 0 selects the measured value.
+// Delays says how long things take, in platform time. For a field that is 0, the value measured on the real platform
+// applies.
 type Delays struct {
 	// FirstReconcile is the delay until a CRM reconciles a changed ClassRuntime; default 200ms. Requeue is the CRM's
 	// reconcile interval while work is in progress; default 5s.
@@ -36,7 +38,7 @@ type Delays struct {
 	// ContainerStart is the time until the container of a new pod runs; default 1.5s.
 	ContainerStart time.Duration
 	// GracePeriod is a pod's termination grace period, unless the pod or its deletion sets another; default 30s. Data
-	// grids use all of it.
+	// grids ignore the request to stop, and so run until it ends.
 	GracePeriod time.Duration
 	// Endpoints is the delay until the callers of a function learn that its pods have changed;
 	// default 500ms.
@@ -88,13 +90,15 @@ type Platform struct {
 	// time is how far the simulation has advanced, and now is the time that it is advancing to.
 	time, now time.Time
 	due       queue
-	// scheduled is the latest value of the counter that orders events.
+	// scheduled counts the events scheduled so far. It orders events that are due at the same time.
 	scheduled uint64
-	// number is the latest value of the counter that orders versions and writes.
+	// number is a counter that grows with each change. It provides the resourceVersions of Kubernetes objects, and the
+	// sequence numbers of writes to data grids.
 	number   uint64
 	rng      *rand.Rand
 	clusters map[string]*Cluster
-	// grids holds, for each collection, its parts in the running data grids, oldest first.
+	// grids maps the name of each collection to the parts of it that the running data grids hold, the oldest data grid
+	// first.
 	grids map[string][]*gridCollection
 	// members holds every data grid that has ever joined a collection with the shard type raft. Such a member can't
 	// rejoin.

@@ -38,9 +38,10 @@ type pod struct {
 	gridEnded chan struct{}
 	// loader opens the data grid's shards, if the data grid has WebAssembly modules.
 	loader *loader
-	// early means that the pod's class was not available yet when the pod was told to stop.
+	// early means that the pod was told to stop before the CRM had ever reported the pod's class as available.
 	early bool
-	// claim is the volume that the pod was given, or nil. old marks a data grid of a release without disk support.
+	// claim is the PersistentVolumeClaim that the pod was given, or nil. old means that the pod's data grid is of an
+	// old platform release, which can't store objects on a disk.
 	claim *claim
 	old   bool
 	// forced means that the pod was deleted with a grace period of 0, so its volume counts as free while the pod still
@@ -91,7 +92,8 @@ func (s *podSpec) env(name string) string {
 // isGrid reports whether the pod is a data grid rather than a function.
 func (s *podSpec) isGrid() bool { return s.Containers[0].Name == "odgm" }
 
-// isIsolated reports whether a data grid finds no router and no other data grid.
+// isIsolated reports whether the pod's data grid is configured not to connect to the cluster's message router or to any
+// other data grid.
 func (s *podSpec) isIsolated() bool {
 	return s.env("OPRC_ZENOH_PEERS") == "" && s.env("OPRC_ZENOH_SCOUTING_MULTICAST_ENABLED") == "false"
 }

@@ -14,7 +14,7 @@ var ErrEnded = errors.New("the data grid has ended")
 type Process struct {
 	// Unit is the name of the unit that the data grid's pod belongs to.
 	Unit string
-	// Ended is closed once the platform has noticed the end of the process.
+	// Ended is closed when the simulation reaches the end of the process.
 	Ended <-chan struct{}
 
 	cluster *Cluster
@@ -66,7 +66,7 @@ type ShardCount struct {
 	Count      int
 }
 
-// Stats returns the open shards.
+// Stats returns the number of object ids in each shard that the data grid has opened.
 func (g Process) Stats() (counts []ShardCount, err error) {
 	err = g.do(func() error {
 		for _, s := range g.pod.grid {

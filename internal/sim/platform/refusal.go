@@ -35,7 +35,8 @@ func badRequest(format string, args ...any) *Refusal {
 	return &Refusal{http.StatusBadRequest, "BadRequest", fmt.Sprintf(format, args...)}
 }
 
-// unreachable returns the error of a gateway that gets no response itself.
+// unreachable returns the error with which a gateway answers when the data grid or the function behind it does not
+// respond.
 func unreachable(format string, args ...any) *Refusal {
 	return &Refusal{http.StatusBadGateway, "BadGateway", fmt.Sprintf(format, args...)}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// kind is one of the kinds that the simulated Kubernetes has.
+// kind is a kind of Kubernetes resource that the simulated API server serves.
 type kind struct{ plural, name, version string }
 
 var (
@@ -22,7 +22,7 @@ var (
 	claims        = kind{"persistentvolumeclaims", "PersistentVolumeClaim", "v1"}
 )
 
-// full is the plural with its group, as in messages of the API server.
+// full returns the kind's plural name with its API group, such as deployments.apps, as in messages of the API server.
 func (k kind) full() string {
 	if group, _, grouped := strings.Cut(k.version, "/"); grouped {
 		return k.plural + "." + group
@@ -58,7 +58,7 @@ func uid(number uint64) string {
 	return fmt.Sprintf("%s-%s-%s-%s-%s", text[:8], text[8:12], text[12:16], text[16:20], text[20:])
 }
 
-// shortHash is a hash for names, of letters and digits.
+// shortHash returns a hash of value as ten hexadecimal digits, for use in the names of resources.
 func shortHash(value any) string {
 	encoded, err := json.Marshal(value)
 	if err != nil {

@@ -21,7 +21,8 @@ type classRuntime struct {
 
 	// nextReconcile is when the CRM next reconciles the ClassRuntime. Zero means only after its next change.
 	nextReconcile time.Time
-	// phase and observed (a generation) are the results of the CRM's last reconcile.
+	// phase is the result of the CRM's last reconcile, and observed is the generation of the ClassRuntime that it
+	// reconciled.
 	phase    string
 	observed uint64
 	// available means that the CRM has reported the class as available. The CRM never retracts that.
@@ -143,7 +144,8 @@ func (c *Cluster) deleteRuntime(r *classRuntime) {
 	}
 }
 
-// removeRuntime removes a class. The garbage collector then deletes the Deployments that name it as their owner.
+// removeRuntime removes a ClassRuntime. Like the Kubernetes garbage collector, it then deletes the Deployments that
+// name the ClassRuntime as their owner.
 func (c *Cluster) removeRuntime(r *classRuntime) {
 	delete(c.runtimes, r.name)
 	for _, name := range c.names(deployments) {
@@ -210,7 +212,8 @@ func (c *Cluster) reconcile(r *classRuntime) {
 	}
 }
 
-// evaluate returns the phase of a class and whether it must be applied.
+// evaluate returns the phase of a ClassRuntime, and whether the CRM must apply its Deployments. It also deletes the
+// Deployments of functions that the class no longer has.
 func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	children := c.children(r)
 	switch {
@@ -219,7 +222,8 @@ func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	case r.observed != 0 && r.observed != r.generation:
 		return phaseApplying, true
 	case len(children) == 0:
-		// A class without Deployments is applied once, and not again while that is in progress.
+		// If the ClassRuntime has no Deployments, apply them once, but not again while it is in the phase applying or
+		// progressing.
 		return phaseApplying, r.phase != phaseApplying && r.phase != phaseProgressing
 	}
 	phase = phaseAvailable

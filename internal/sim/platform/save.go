@@ -22,8 +22,8 @@ type saved struct {
 	Members  []savedMember
 	Lost     map[string]Losses
 	Ended    []EndedGrid
-	// Stores holds the objects of all data grids and folders. They are kept apart from the rest, so that Save can
-	// encode them without holding the platform's lock.
+	// Stores holds the objects of all data grids, and of all shard folders on volumes. They are kept apart from the
+	// rest, so that Save can encode them without holding the platform's lock.
 	Stores stores `json:",omitempty"`
 }
 
@@ -31,8 +31,8 @@ type saved struct {
 type savedObjects struct {
 	// Store is the index of the objects in saved.Stores, plus 1. 0 means none.
 	Store int
-	// Objects holds the objects of a file in the older format, in which objects had neither entries nor a partition. It
-	// is only read.
+	// Objects is set only in files that an older release has saved, in which objects had neither entries nor a
+	// partition. Load reads it, but Save never writes it.
 	Objects map[string]plainObject `json:",omitempty"`
 }
 
@@ -86,14 +86,15 @@ type savedSet struct {
 
 type savedClaim struct {
 	savedResource
-	// Replaced counts how often the claim's disk was replaced.
+	// Replaced counts how often the disk behind the claim (PersistentVolumeClaim) was replaced.
 	Replaced int `json:",omitzero"`
 	Deleted  time.Time
 	Folders  map[string]savedFolder
-	// Ledger is the file in which the guard lists the publications that the volume has.
+	// Ledger is the content of a file that the guard (a sidecar in the data grid's pod) keeps. It lists the
+	// publications, which are named files of objects, that were delivered to the volume.
 	Ledger string `json:",omitempty"`
-	// Note is the file in which the guard records the sequence numbers up to which it has sent the volume's changes to
-	// the leader.
+	// Note is the content of another file of the guard. The guard sends changed objects to the control plane's leader,
+	// and records there the sequence numbers up to which it has sent them.
 	Note string `json:",omitempty"`
 }
 
@@ -105,7 +106,8 @@ type savedFolder struct {
 
 type savedPod struct {
 	savedResource
-	// Set is repeated here, because a pod may outlive its ReplicaSet and its Deployment.
+	// Set is a copy of the pod's ReplicaSet. It is saved with the pod, because a pod may outlive its ReplicaSet and its
+	// Deployment.
 	Set                              savedSet
 	Deployment, Claim, Secrets       string
 	Number                           uint64
@@ -125,7 +127,7 @@ type savedPod struct {
 }
 
 type savedStep struct {
-	// Share is an index into the pod's Grid.
+	// Share is the index in savedPod.Grid of the collection that the step's shard belongs to.
 	Share                int
 	Partition            uint32
 	Shard                uint64
@@ -136,15 +138,16 @@ type savedShare struct {
 	Collection collection
 	Shards     map[uint32][]uint64
 	// Copies means that the data grid may replicate objects. Joined means that it has received objects from its peers,
-	// or was the first.
+	// or started as the first of them.
 	Copies, Joined bool
 	savedObjects
 	Began time.Time
 	// Folders names the folder of each partition in the pod's claim.
 	Folders map[uint32]string
-	// Modules holds the URLs that each shard has compiled. It is nil for a class without modules.
+	// Modules holds the URLs of the WebAssembly modules that each shard has compiled, by shard id. It is nil for a
+	// class without modules.
 	Modules map[uint64][]string
-	// Dead holds the routes whose WebAssembly module failed to load.
+	// Dead holds the routes (from a method's name to its function) whose WebAssembly module failed to load.
 	Dead []deadRoute `json:",omitempty"`
 }
 
@@ -183,8 +186,8 @@ func (p *Platform) Save() ([]byte, error) {
 	return slices.Concat(rest[:len(rest)-len("}")], []byte(`,"Stores":`), encoded, []byte("}")), err
 }
 
-// saveRest encodes everything but the objects. It only copies those into objects, for the caller to encode without the
-// lock.
+// saveRest encodes everything except the objects of the data grids and volumes. It only copies these into the parameter
+// objects, so that the caller can encode them without the lock.
 func (p *Platform) saveRest(objects *stores) ([]byte, error) {
 	p.enter()
 	defer p.mu.Unlock()

@@ -2,8 +2,9 @@ package platform
 
 import "strings"
 
-// The gateway and the router are pods with the labels that the platform's chart gives them. They are ready unless
-// their image has a fault.
+// Each cluster has two service pods: the gateway, through which clients reach objects, and the router, which connects
+// the gateway with the data grids. They have the labels that the real platform's Helm chart gives them. They are ready
+// unless a fault is injected for their image.
 
 // GatewayPod is the name of the gateway's pod in each cluster.
 const GatewayPod = "oprc-crm-gateway"
@@ -46,7 +47,7 @@ func (c *Cluster) listServices(s selector) (items []tree) {
 	return items
 }
 
-// TouchServices tells the watches that the pods of the gateway and the router have changed.
+// TouchServices sends the Kubernetes watches a change event for the pods of the gateway and the router.
 func (c *Cluster) TouchServices() {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

@@ -84,7 +84,8 @@ func (c *Cluster) deploymentStatus(d *deployment) tree {
 	list := podsOf(d)
 	current := d.sets[d.templateHash()]
 	updated, ready, available := 0, 0, c.countAvailable(list)
-	// A new pod is progress, so the deadline starts again when a rollback uses an old ReplicaSet.
+	// progressed is when the rollout last made progress. Each new pod counts as progress, so that the progress deadline
+	// starts again when a rollback reuses an old ReplicaSet.
 	var progressed time.Time
 	if current != nil {
 		progressed = current.created

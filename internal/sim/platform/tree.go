@@ -180,8 +180,8 @@ func merge(target, patch tree, items bool) {
 // owners holds the fields that each field manager has set with a server-side apply.
 type owners map[string]tree
 
-// apply is a server-side apply: the manager's fields become those of config. Fields that it applied
-// before and now omits are removed, unless another manager also applies them.
+// apply is a server-side apply of config to target: manager then owns exactly the fields of config. Fields that it
+// applied before and now omits are removed, unless another manager also applies them.
 func (o owners) apply(target tree, manager string, config tree, force bool) error {
 	for other, theirs := range o {
 		if other == manager {
@@ -199,7 +199,8 @@ func (o owners) apply(target tree, manager string, config tree, force bool) erro
 	return nil
 }
 
-// drop removes from target what was in before and is not in config.
+// drop removes from target the fields that manager applied earlier (before) and no longer applies (config). It keeps
+// those that another manager also applies.
 func (o owners) drop(target, before, config tree, manager string, path []string) {
 	for name, had := range before {
 		here := append(slices.Clone(path), name)
@@ -232,7 +233,7 @@ func (o owners) others(manager string, path []string) bool {
 	return false
 }
 
-// differs returns the path of a field that both have with different values, or "".
+// differs returns the path of a field that a and b both have, but with different values, or "" if there is none.
 func differs(a, b tree, path string) string {
 	for _, name := range slices.Sorted(maps.Keys(b)) {
 		theirs, both := a[name]
@@ -253,7 +254,8 @@ func differs(a, b tree, path string) string {
 	return ""
 }
 
-// yield removes from theirs the fields that config sets to different values.
+// yield makes another field manager give up the fields that config sets to different values. theirs holds that
+// manager's fields.
 func yield(theirs, config tree) {
 	for name, value := range config {
 		x, isTree := theirs[name].(tree)

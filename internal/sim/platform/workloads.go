@@ -141,8 +141,8 @@ type collection struct {
 	} `json:"invocations"`
 }
 
-// route is where a data grid finds the function of a binding. module is the URL of its
-// WebAssembly module, or "" for a container.
+// route tells a data grid where to find the function for a binding, which is a method's name. module is the URL of the
+// function's WebAssembly module, or "" for a container.
 type route struct {
 	binding, url, module string
 	stateless            bool
@@ -235,8 +235,8 @@ func fits(list []model.ShardAssignment, partitions, replicas uint32) bool {
 	return true
 }
 
-// routes returns the requested routes, plus one for each function under the last part of its key,
-// in random order.
+// routes returns the routes of a class in random order. They are the routes in its spec, plus one for each function,
+// whose binding is the part of the function's key after the last dot.
 func (c *Cluster) routes(r *classRuntime) routes {
 	urls, byBinding, modules := map[string]string{}, map[string]string{}, map[string]string{}
 	for i, f := range r.spec.Functions {

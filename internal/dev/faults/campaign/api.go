@@ -25,7 +25,7 @@ const requestTimeout = 4 * time.Second
 type answer struct {
 	status int
 	code   model.Code
-	// index is the Raft index of the write, or of the state that was read.
+	// index is the Raft index at which a write was applied or, for a read, the index of the state that was read.
 	index uint64
 	body  []byte
 }

@@ -15,7 +15,7 @@ type kind struct {
 }
 
 var (
-	// kindsForRaft are the faults for servers that store the documents in their own Raft log, and not in etcd.
+	// kindsForRaft are the faults for servers that store their state in their own Raft log, and not in etcd.
 	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, siteKinds, operatorKinds, copyKinds, twinKinds)
 	// kinds lists all faults, grouped by target.
 	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds)

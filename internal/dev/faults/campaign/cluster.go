@@ -27,7 +27,8 @@ const (
 	apiPort     = 8080
 	clusterPort = 7000
 	gossipPort  = 7946
-	// failpointAddress is on the host's loopback, so network faults do not affect it.
+	// failpointAddress is where a server serves the HTTP API that controls its failpoints. It is a loopback address, so
+	// network faults do not affect it.
 	failpointAddress = "127.0.0.1:2380"
 )
 
@@ -60,7 +61,7 @@ type cluster struct {
 	twin  *server
 	sims  []*sim
 	sites []*site
-	// etcd holds the members of the etcd that stores the documents, if etcd is used.
+	// etcd holds the etcd members, if the control plane stores its state in etcd.
 	etcd []*server
 	http *http.Client
 
@@ -70,15 +71,15 @@ type cluster struct {
 	broken  error
 }
 
-// shape holds the properties that differ between control planes.
+// shape holds the properties that differ from one control plane under test to the next.
 type shape struct {
 	Servers  int
 	LogStore string
 	// Sites is the number of clusters behind agents.
 	Sites int
-	// Program is the program that the servers run at first.
+	// Program is the path of the oprc-pm binary that the servers run at first.
 	Program string
-	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
+	// Etcd is the path of the etcd binary if the control plane stores its state in etcd, and otherwise "".
 	Etcd string
 }
 
@@ -167,7 +168,8 @@ func startCluster(ctx context.Context, dir, program string, s shape) (c *cluster
 	return c, err
 }
 
-// supervise calls run in a goroutine; run must keep one process running. If run fails, the round ends.
+// supervise calls run in a goroutine; run must keep one process running. If run fails, supervise records the error and
+// stops all of the cluster's processes.
 func (c *cluster) supervise(ctx context.Context, run func(context.Context) error) {
 	c.running.Go(func() {
 		if err := run(ctx); err != nil {
@@ -236,7 +238,8 @@ func (c *cluster) ready(ctx context.Context) error {
 	return nil
 }
 
-// until waits for a condition. On timeout, it reports what was still missing.
+// until polls condition until it returns nil. After limit, it returns an error that includes the condition's last
+// error.
 func until(ctx context.Context, limit time.Duration, what string, condition func() error) error {
 	deadline := time.Now().Add(limit)
 	for {
@@ -253,7 +256,7 @@ func until(ctx context.Context, limit time.Duration, what string, condition func
 	}
 }
 
-// members returns the members as a server sees them.
+// members returns the members of the control plane, as server s sees them.
 func (c *cluster) members(ctx context.Context, s *server) (members []storage.Member, err error) {
 	return members, c.getJSON(ctx, s, "/api/v1/members", &members)
 }

@@ -34,7 +34,8 @@ func (d *deployer) run(ctx context.Context) {
 		key := fmt.Sprintf("d-%d-%d", d.id, d.random.IntN(deploymentsPerClient))
 		switch {
 		case !d.present[key]:
-			// A conflict is possible while the deployment is still being deleted.
+			// Creating a deployment may fail with a conflict while an earlier deployment with the same key is still
+			// being deleted.
 			if d.do(ctx, http.MethodPost, "", d.randomSpec(key), http.StatusConflict) {
 				d.present[key] = true
 			}
@@ -69,8 +70,8 @@ func (d *deployer) randomSpec(key string) string {
 	return string(text)
 }
 
-// do retries a write until it gets a final response, and reports whether the write succeeded. Any error status other
-// than refusal is recorded as a failure of the test.
+// do retries a write until it gets a final response, and reports whether the write succeeded. refusal is an HTTP error
+// status that the caller expects, or 0. Any other error is recorded as a failure of the test.
 func (d *deployer) do(ctx context.Context, method, path, body string, refusal int) bool {
 	d.sent++
 	a, err := d.load.writeWithRetry(ctx, d.random, method, "/api/v1/deployments"+path, fmt.Sprintf("d%d-%d", d.id, d.sent), body)

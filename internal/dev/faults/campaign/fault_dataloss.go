@@ -26,7 +26,7 @@ var copyKinds = []kind{
 	})},
 	{"disk-yesterday", "a server comes back with an old copy of its disk", func(ctx context.Context, r *round) (func() error, error) {
 		if !r.copied {
-			// The first time, just make the copy.
+			// The first time this fault is injected, it only copies the disk. Later injections put that copy back.
 			s := theVictim(ctx, r)
 			release := s.hold()
 			defer release()
@@ -46,15 +46,15 @@ var copyKinds = []kind{
 
 func (r *round) copyDir() string { return filepath.Join(r.Dir, "copy") }
 
-// theVictim returns the server that may lose its data, and chooses one if there is none yet. All such faults hit the
-// same server, because three nodes don't survive the loss of two votes.
+// theVictim returns the one server that may lose its data, and chooses it if there is none yet. All faults that destroy
+// data hit the same server, because a Raft cluster of three does not survive the loss of two voters.
 func theVictim(ctx context.Context, r *round) *server {
 	r.victim = cmp.Or(r.victim, anyone(ctx, r))
 	return r.victim
 }
 
-// dataLossFault returns a fault that kills the victim, and calls do to damage its disk. The fault does nothing if a
-// server has lost its data since the last fault-free period.
+// dataLossFault returns a fault that kills the server that theVictim returns, and calls do to damage that server's
+// disk. The fault does nothing if a server has lost its data since the last fault-free period.
 func dataLossFault(do func(context.Context, *round, *server) error) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		if r.dataLost {
@@ -106,10 +106,11 @@ func flipBit(r *round, dir string) error {
 	return err
 }
 
-// recoveryCommand matches the command that a server suggests when it cannot start.
+// recoveryCommand matches the repair command that a server prints in its log when it cannot start.
 var recoveryCommand = regexp.MustCompile(`oprc-pm (cluster re[a-z]+) --data-dir (\S+)$`)
 
-// setAutoRecover sets whether the recovery command that the server prints when it exits is run before the next start.
+// setAutoRecover turns automatic recovery on or off. While it is on, a server that has exited with a suggested recovery
+// command gets that command run before its next start.
 func (s *server) setAutoRecover(is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,8 +147,8 @@ var twinKinds = []kind{
 		if r.twinned || r.dataLost {
 			return nil, nil
 		}
-		// This counts as a loss of data: the copy may replace the original as the member, and the log entries that the
-		// copy receives are wiped with it.
+		// This fault counts as a loss of data. The server that runs on the copied disk may take the original's place in
+		// the Raft cluster, and the log entries that it then receives are lost when the copy is wiped.
 		r.dataLost = true
 		s := theVictim(ctx, r)
 		release := s.hold()
@@ -163,13 +164,14 @@ var twinKinds = []kind{
 		if r.twinned {
 			return nil, nil
 		}
-		// The spare machine takes over the server's vote if the server is down for long enough, and is wiped
-		// afterwards. So it must use the victim's name.
+		// If the real server is down for long enough, the spare machine (r.twin) takes over its vote, and that voter's
+		// data is lost when the spare machine is wiped. So the spare machine must use the name of the one server that
+		// may lose its data.
 		return r.runTwin(theVictim(ctx, r))
 	}},
 }
 
-// runTwin starts the program on the spare machine, under the identity of s.
+// runTwin starts oprc-pm on the spare machine r.twin, under the identity of s.
 func (r *round) runTwin(s *server) (end func() error, err error) {
 	args := make([]string, len(s.args))
 	for i, arg := range s.args {
@@ -192,9 +194,10 @@ func (r *round) runTwin(s *server) (end func() error, err error) {
 	}, nil
 }
 
-// removeTwinVoter removes the spare machine from the members if it is a dead voter, as the alarm about a lost voter
-// tells an operator to do. The spare machine becomes a voter if the server whose name it used is down long enough, and
-// both may be members afterwards. If it is not a voter, the control plane must remove it automatically.
+// removeTwinVoter removes the spare machine c.twin from the Raft members if it is a dead voter, as the control plane's
+// alarm about a lost voter tells an operator to do. The spare machine becomes a voter if it runs under the name of a
+// server that is down for long enough, and both may be members afterwards. A spare machine that is not a voter is left
+// alone, because the control plane must remove that one by itself.
 func (c *cluster) removeTwinVoter(ctx context.Context, members []storage.Member) error {
 	for _, m := range members {
 		if !m.Voter || m.Alive || !strings.HasPrefix(m.ClusterAddr, c.twin.host.Addr.String()+":") {

@@ -64,7 +64,8 @@ var diskKinds = []kind{
 	}},
 }
 
-// lasting returns a disk fault that persists until it is ended.
+// lasting returns a fault that adds f to the disk of the server that who picks. f stays active until the fault is
+// ended.
 func lasting(who choice, f disk.Fault) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := who(ctx, r)
@@ -73,7 +74,8 @@ func lasting(who choice, f disk.Fault) func(context.Context, *round) (func() err
 	}
 }
 
-// failing makes an operation fail with an error, after a few successful ones.
+// failing returns a fault that makes the disk operation op fail with errno on a random server, after a few successful
+// ones. With once, only one operation fails.
 func failing(op disk.Op, errno syscall.Errno, once bool) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := anyone(ctx, r)
@@ -82,7 +84,8 @@ func failing(op disk.Op, errno syscall.Errno, once bool) func(context.Context, *
 	}
 }
 
-// dying kills a server in the middle of an operation, after a few successful ones.
+// dying returns a fault that kills a random server in the middle of the disk operation op, after fewer than most
+// successful ones.
 func dying(op disk.Op, most int) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := anyone(ctx, r)

@@ -13,10 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/dev/faults/disk"
 )
 
-// etcdMembers is the number of etcd members, if etcd stores the documents.
+// etcdMembers is the number of etcd members, if the control plane under test stores its state in etcd.
 const etcdMembers = 3
 
-// etcdKinds are the faults that hit the members of etcd, in a round where etcd stores the documents.
+// etcdKinds are the faults that hit the members of etcd. They apply if the control plane under test stores its state in
+// etcd.
 var (
 	etcdKinds = []kind{
 		{"etcd-kill", "a member of etcd is killed", func(_ context.Context, r *round) (func() error, error) {

@@ -18,9 +18,10 @@ import (
 var pointKinds = []kind{
 	{"die-at-point", "a server dies at one of the failpoints", func(ctx context.Context, r *round) (func() error, error) {
 		s, point := anyone(ctx, r), r.point()
-		// The server sleeps at the failpoint, and the loop below kills it there. The loop misses the server if it was
-		// paused when the failpoint was set, or if it reaches the failpoint just as the fault ends. So the sleep must
-		// be shorter than readyLimit.
+		// The server sleeps at the failpoint, and the loop below kills it there. The loop misses the server if another
+		// fault had paused the server when the failpoint was set, or if the server reaches the failpoint just as this
+		// fault ends. The server then sleeps for the whole time, so the sleep must be shorter than readyLimit, the time
+		// that a server gets to become ready again.
 		if point == "" || !s.setPoint(ctx, point, fmt.Sprintf("%d*off->1*sleep(5000)", r.random.IntN(20))) {
 			return nil, nil
 		}
@@ -60,7 +61,8 @@ func (r *round) point() string {
 	return r.Failpoints[r.random.IntN(len(r.Failpoints))]
 }
 
-// askPoint calls a server's failpoint API, bypassing its network.
+// askPoint calls a server's failpoint API from inside the server's own host, so that network faults do not affect the
+// call.
 func (s *server) askPoint(ctx context.Context, method, path, body string) (string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -91,7 +91,7 @@ var networkKinds = []kind{
 
 func everywhere(from, to int) bool { return true }
 
-// links applies l to each link between two servers for whose indexes match returns true.
+// links applies l to the link from one server to another, for each pair of server indexes for which match returns true.
 func (r *round) links(match func(from, to int) bool, l fabric.Link) (end func() error) {
 	set := func(l fabric.Link) {
 		for i, from := range r.servers {
@@ -106,7 +106,8 @@ func (r *round) links(match func(from, to int) bool, l fabric.Link) (end func() 
 	return func() error { set(fabric.Link{}); return nil }
 }
 
-// between applies out to the links from s to the other servers, and in to the links back.
+// between applies the setting out to the links from s to the servers in others, and the setting in to the links back to
+// s.
 func (r *round) between(s *server, others []*server, out, in fabric.Link) (end func() error) {
 	set := func(out, in fabric.Link) {
 		for _, other := range others {

@@ -24,8 +24,8 @@ var operatorKinds = []kind{
 	}},
 }
 
-// command runs the program as an operator would. Its result is not checked, because other faults
-// may be active.
+// command runs oprc-pm with args, as an operator would. Whether the command succeeds is not checked, because other
+// faults may be active.
 func (r *round) command(ctx context.Context, args ...string) error {
 	p, err := launch(r.here, r.Program, filepath.Join(r.Dir, "commands.log"), nil, args...)
 	if err != nil {

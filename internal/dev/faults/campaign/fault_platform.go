@@ -31,8 +31,8 @@ var platformKinds = []kind{
 
 func (r *round) anySim() *sim { return r.sims[r.random.IntN(len(r.sims))] }
 
-// misbehaving returns a fault that turns on the built-in faults of a random simulator. faults is their JSON
-// description.
+// misbehaving returns a fault that picks a random simulated cluster, and turns on faults that are built into its
+// simulator. The argument describes those faults in JSON.
 func misbehaving(faults string) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := r.anySim()

@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// releaseKinds are the faults for servers that run two releases. The earlier release cannot be
-// fixed, so it gets only faults that it survives.
+// releaseKinds are the faults for an upgrade test, in which some servers run an earlier release and others the current
+// one. Bugs in the earlier release can no longer be fixed, so kindsForReleases has only the faults that the earlier
+// release survives.
 var (
 	releaseKinds = []kind{
 		{"upgrade", "a server is upgraded", func(_ context.Context, r *round) (func() error, error) {
@@ -33,7 +34,8 @@ func (r *round) running(program string) []*server {
 	})
 }
 
-// change restarts a random server that runs the program from with the program to.
+// change picks a random server that runs the binary named by from, kills it, and makes it run the binary named by to.
+// The server starts again when end is called.
 func (r *round) change(from, to string) (end func() error) {
 	servers := r.running(from)
 	if len(servers) == 0 {

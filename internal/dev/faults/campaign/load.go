@@ -21,7 +21,7 @@ const (
 	deploymentClients = 3
 )
 
-// load is the clients of a control plane, and what they know about its state.
+// load holds the test clients that send requests to the control plane, and what they know about its state.
 type load struct {
 	cluster *cluster
 	// open is read-locked by each client for the length of an operation. verify write-locks it to pause the clients.
@@ -32,7 +32,7 @@ type load struct {
 	writers     []*writer
 	deployments []*deployer
 	watchers    []*watcher
-	// restorer is the client that backs up and restores objects. It is nil in a round without sites.
+	// restorer is the client that backs up and restores objects. It is nil if the control plane has no sites.
 	restorer *restorer
 	// operations counts the operations that ended with a known outcome.
 	operations atomic.Int64
@@ -81,7 +81,7 @@ func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 	return l, nil
 }
 
-// prepare writes the documents that deployments refer to, and returns the index of the write.
+// prepare stores the package that the clients' deployments refer to, and returns the Raft index of that write.
 func (l *load) prepare(ctx context.Context) (index uint64, err error) {
 	s := l.cluster.servers[0]
 	err = until(ctx, readyLimit, "the first write", func() error {
@@ -105,8 +105,9 @@ func packageOf(name, version string) string {
 	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f","provision_config":{"container_image":"img:1"}}]}`, name, version)
 }
 
-// writeWithRetry sends a write to one server after another until one gives a final response. It continues
-// even after ctx ends, because only a final response shows what the state must contain.
+// writeWithRetry sends a write to random servers until one gives a final response, that is, a status below 500 other
+// than 429. It continues even after ctx ends, because only a final response tells the client whether the write took
+// effect.
 func (l *load) writeWithRetry(ctx context.Context, random *rand.Rand, method, path, key, body string) (answer, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeRetryLimit)
 	defer cancel()

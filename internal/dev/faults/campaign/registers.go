@@ -19,11 +19,13 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// operationsPerRegister is the number of operations after which clients move to other registers. The time for a
-// linearizability check grows faster than the length of a register's history.
+// operationsPerRegister is roughly how many operations a register gets before the clients move on to new registers.
+// Histories are kept short because the time for a linearizability check grows faster than the length of a register's
+// history.
 const operationsPerRegister = 120
 
-// registers are packages that clients write and read at random. The history of these operations must be linearizable.
+// registers is a workload that uses packages as registers: clients write and read a package's version at random. The
+// history of these operations must be linearizable.
 type registers struct {
 	start time.Time
 
@@ -120,7 +122,7 @@ func (r *registers) verify(dir string) error {
 	r.mu.Lock()
 	history := r.history
 	r.history = nil
-	// A register that has been checked is never used again.
+	// Move on to new register names, so that a register whose history has been checked is never used again.
 	r.begun += 4 * operationsPerRegister
 	r.mu.Unlock()
 	switch result, info := porcupine.CheckOperationsVerbose(storagetest.Registers, history, linearizabilityLimit); result {

@@ -23,13 +23,15 @@ const (
 	// restoreLimit is how long one step of a restore may take. It is long enough for the step to be hit by all faults
 	// between two fault-free periods.
 	restoreLimit = 2 * siteLimit
-	// importTimeout is longer than a node's own wait for a leader. An import has no idempotency key, so an import that
-	// the client has given up on could still be applied later, and overwrite the next import.
+	// importTimeout is the client's timeout for an import of objects. It is longer than a node's own wait for a leader.
+	// An import has no idempotency key, so an import that the client has given up on could still be applied later, and
+	// overwrite the next import.
 	importTimeout = 45 * time.Second
 )
 
-// restorer is the client of the deployment ledgerKey, which has a volume at one site. In a loop, it backs the objects
-// up, overwrites them, and restores the backup. load.verify reads the field fault while the clients are paused.
+// restorer is a test client for the deployment named ledgerKey, which keeps its objects on a volume at one site. In a
+// loop, the client backs the objects up, overwrites them, and restores the backup. Its first error is kept in the field
+// fault, which load.verify reads while all clients are paused.
 type restorer struct {
 	load   *load
 	site   *site

@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Options configure a round.
+// Options configure a round, which is one test of a new control plane under load and random faults.
 type Options struct {
 	// Dir is an empty directory for the round's files.
 	Dir string
@@ -28,12 +28,12 @@ type Options struct {
 	Failpoints []string
 	// EarlierProgram is the program of an earlier release to upgrade from, or "" for none.
 	EarlierProgram string
-	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
+	// Etcd is the path of the etcd binary if the control plane stores its state in etcd, and otherwise "".
 	Etcd string
 	// Seed determines the faults. The same seed gives the same faults, though never with exactly
 	// the same timing.
 	Seed uint64
-	// Duration is how long faults are injected, including the calm periods between them.
+	// Duration is how long faults are injected, including the fault-free periods between them.
 	Duration time.Duration
 	// Only lists the allowed kinds of faults; empty means all. Without lists the excluded kinds.
 	Only, Without []string
@@ -87,10 +87,10 @@ type round struct {
 	dataLost bool
 	// victim is the only server that may lose its data or its vote until the next fault-free period.
 	victim *server
-	// copied is set once the victim's disk has been copied. That server then stays the victim for the rest of the
-	// round.
+	// copied is set once a fault has copied the victim's disk, in order to put the outdated copy back later. That
+	// server then stays the victim for the rest of the round.
 	copied bool
-	// twinned is set while the spare machine runs under the identity of a server.
+	// twinned is set while a fault runs a second machine under the identity of one of the servers.
 	twinned bool
 }
 
@@ -219,7 +219,8 @@ func (r *round) calm(ctx context.Context) error {
 	return nil
 }
 
-// keep copies the servers' files next to their logs, because their disks disappear with the round.
+// keep stops the servers of a failed round and copies their data next to their logs, because their disks disappear when
+// the round ends.
 func (r *round) keep() error {
 	var err error
 	for _, s := range r.servers {

@@ -38,8 +38,8 @@ type server struct {
 	process *process
 	// held counts the calls of hold that have not been released. The server is not started while held is above 0.
 	held int
-	// autoRecover is true if the recovery command that the server printed when it exited is run before the next start,
-	// as an operator would do.
+	// autoRecover imitates an operator. If it is true and the server has exited with a suggested recovery command, that
+	// command is run before the next start.
 	autoRecover bool
 	wake        chan struct{}
 }
@@ -103,7 +103,7 @@ func (s *server) kill() {
 		return
 	}
 	p.signal(syscall.SIGKILL)
-	// A process that is blocked on a hanging disk cannot die.
+	// End the disk's faults, because a process that is blocked on a hanging disk cannot die.
 	s.disk.Heal()
 	<-p.done
 }

@@ -31,7 +31,8 @@ type sim struct {
 	name, program, dir string
 	protocol           model.ClusterProtocol
 	host               *fabric.Host
-	// journal summarizes the calls that verifyJournals has read so far. Only verifyJournals uses it.
+	// journal summarizes the entries of the simulator's call log that load.verifyJournals has read so far. Only that
+	// method uses it.
 	journal journal
 
 	mu      sync.Mutex // guards process and started

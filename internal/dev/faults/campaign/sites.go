@@ -26,16 +26,18 @@ import (
 const (
 	siteCount, httpsPort = 2, 8443
 	everywhereKey        = "everywhere"
-	// salesKey is a deployment at all sites whose changes are collected.
+	// salesKey is the key of a deployment that runs at all sites, and whose object changes the control plane collects.
 	salesKey = "sales"
-	// siteLimit is how long a site may take to recover. It allows an agent to notice a dead tunnel and to wait out its
-	// longest backoff, and the leader to carry out the last change.
+	// siteLimit is how long a site may take to recover from faults. It is long enough for the site's agent to notice a
+	// dead tunnel and wait out its longest backoff, and for the leader to then roll out the last change to a
+	// deployment.
 	siteLimit = 90 * time.Second
 )
 
-// site is a simulated platform with an agent, on its own host. The platform listens only on that host's loopback. It
-// runs one class with objects in memory, in a deployment that has the site's name. It also runs the deployment
-// everywhereKey on a volume, which only the first site's client updates.
+// site is a simulated platform with an agent, on its own host. The platform listens only on that host's loopback. Each
+// site runs a deployment that is named after the site, and keeps its objects in memory. All sites also run the
+// deployment everywhereKey, which keeps its objects on a volume. Each site has a test client (the method deploy), and
+// only the first site's client updates everywhereKey.
 type site struct {
 	name  string
 	host  *fabric.Host
@@ -44,7 +46,8 @@ type site struct {
 	// deploy writes both, and verify reads them while the clients are paused.
 	image string
 	fault error
-	// calls maps each deployment to the call count of its counter object, as verify last saw it.
+	// calls holds, by deployment key, the number of calls that the deployment's object "counter" at this site had
+	// counted when verify last called it.
 	calls map[string]int
 }
 
@@ -121,8 +124,8 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 			d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%q,"package_name":"till","class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},`+
 				`"functions":[{"function_key":"A.f","provision_config":{"container_image":%q}}]}`, everywhereKey, s.image), 0)
 		}
-		// The result of this call is ignored, because verify later makes a call of its own and takes the count from
-		// that.
+		// Call the counter object of salesKey, so that it changes during the faults. The result is ignored, because
+		// verify later makes a call of its own and reads the count from that.
 		_ = l.cluster.postJSON(ctx, l.cluster.servers[random.IntN(len(l.cluster.servers))], s.counterPath(salesKey), "", new(any))
 		s.fault = errors.Join(d.faults...)
 		l.open.RUnlock()
@@ -162,8 +165,8 @@ func (s *site) verify(ctx context.Context, c *cluster) error {
 
 var countedCalls = regexp.MustCompile(`"calls":(\d+)`)
 
-// verifyChanges checks that the changes collected from the site have the counter at counted or above. counted is its
-// value from before the last faults.
+// verifyChanges checks that the object changes that the control plane has collected from the site are up to date. In
+// them, the counter object of salesKey must have reached counted, which is its count from before the last faults.
 func (s *site) verifyChanges(ctx context.Context, c *cluster, counted int) error {
 	if counted == 0 {
 		return nil

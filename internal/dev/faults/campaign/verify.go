@@ -27,8 +27,8 @@ const (
 	linearizabilityLimit = time.Minute
 )
 
-// ErrInconclusive means that a round proves nothing, because it had too little load or the linearizability check timed
-// out.
+// ErrInconclusive means that a test run proves nothing, because it had too little load or the linearizability check
+// timed out.
 var ErrInconclusive = errors.New("the run is invalid")
 
 // verify waits until the control plane has recovered and converged, and then checks all guarantees. Clients are paused
@@ -80,8 +80,9 @@ func (l *load) verify(ctx context.Context, number int) error {
 }
 
 // verifyWriters checks that one server's local state has all acknowledged writes. It first waits until the server has
-// the package named marker, which was written last. A server with a corrupted file may notice the damage only now, and
-// stop to be rebuilt. So the read is retried, but a failed comparison is final.
+// the package named marker, which was written last. If a fault has corrupted one of the server's files, the server may
+// notice that only during this read, and stop so that it can be rebuilt. So a failed read is retried, but a missing or
+// wrong write is final.
 func (l *load) verifyWriters(ctx context.Context, s *server, marker string) error {
 	var list []storedPackage
 	if err := until(ctx, convergeLimit, s.name+" lists its packages", func() error {

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// verifyFleet compares the units in the clusters with the records of the deployments that must
-// exist. All of those deployments must be running.
+// verifyFleet checks that the control plane has exactly the deployments that the test clients expect, that all of them
+// are running, and that each simulated cluster holds exactly the units that the control plane has recorded for it.
 func (l *load) verifyFleet(ctx context.Context) error {
 	c := l.cluster
 	wanted, units := map[string]bool{}, map[string]int{}
@@ -55,8 +55,8 @@ func (l *load) verifyFleet(ctx context.Context) error {
 	return nil
 }
 
-// verifyCluster checks that a cluster holds exactly its recorded units, one per deployment, and
-// counts them by deployment.
+// verifyCluster checks that a simulated cluster holds exactly the units that the control plane has recorded for it, and
+// at most one per deployment. It adds them to the counts in units, by deployment.
 func (l *load) verifyCluster(ctx context.Context, s *sim, units map[string]int) error {
 	c := l.cluster
 	var held []struct {
@@ -95,16 +95,17 @@ func (l *load) verifyCluster(ctx context.Context, s *sim, units map[string]int) 
 
 // journal summarizes the CRM calls that have been read so far from a simulated cluster's call log.
 type journal struct {
-	// run identifies the simulator run that seq and running belong to.
+	// run is how often the simulator's process had been started when seq and running were recorded. Both are valid only
+	// for that process.
 	run       int
 	seq, term uint64
 	// running marks the units that were started and not deleted.
 	running map[string]bool
 }
 
-// of resets the journal if the simulator has restarted, that is, if run has changed. A simulator that was killed has
-// forgotten its calls and counts from 1 again. A unit whose deletion was never seen may then be started again with the
-// same id.
+// of resets the journal if the simulator's process has restarted; run is how often it has been started. A restarted
+// simulator has lost its call log, and numbers its calls from 1 again. The lost calls may include the deletion of a
+// unit, so a second start of that unit must not count as an error.
 func (j *journal) of(run int) {
 	if j.run != run {
 		*j = journal{run: run, term: j.term}

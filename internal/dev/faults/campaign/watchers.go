@@ -28,8 +28,8 @@ type watcher struct {
 	mu sync.Mutex // guards what follows
 	// seen holds the changes in order of arrival.
 	seen []seen
-	// restarts counts how often the watch had to start over because a server no longer had the next changes. The server
-	// reported that with CodeGone, so the missed changes are no violation.
+	// restarts counts how often the watch had to start over because a server had already discarded the changes that
+	// came next. The server reported that with CodeGone, so missing those changes does not fail the test.
 	restarts int
 	// isComplete is false if the watch has started over since the last check, and may therefore have missed changes.
 	isComplete bool
@@ -49,7 +49,7 @@ func newWatcher(c *cluster, id int, since uint64) (*watcher, error) {
 		cfg.Servers = append(cfg.Servers, "http://"+c.servers[(id+i)%len(c.servers)].address(apiPort))
 	}
 	cfg.Timeout = writeRetryLimit
-	// Streams outlive the timeout of single requests.
+	// Use an HTTP client without a timeout, because a watch stream lasts longer than the timeout for single requests.
 	cfg.HTTP = &http.Client{Transport: c.http.Transport}
 	api, err := client.New(cfg)
 	return &watcher{client: api, id: id, since: since, isComplete: true}, err

@@ -20,15 +20,15 @@ type writer struct {
 
 	sent     int
 	rewrites int
-	// created holds the names of the packages whose creation was acknowledged. acked holds all acknowledged writes that
-	// have not yet been checked against the watchers.
+	// created holds the names of the packages whose creation was acknowledged. acked holds the acknowledged writes for
+	// which the test has yet to check that every watcher (a client that watches all packages) has seen them.
 	created []string
 	acked   []ackedWrite
 	last    *request
 	faults  []error
 }
 
-// ackedWrite is an acknowledged write, which every watcher must see.
+// ackedWrite is an acknowledged write, which every client that watches packages must see.
 type ackedWrite struct {
 	index         uint64
 	name, version string

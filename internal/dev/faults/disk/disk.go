@@ -29,7 +29,8 @@ type Disk struct {
 	ops    map[Op]int
 	hits   int
 
-	// writing guards the field lost, so that changes to files are made and recorded one at a time.
+	// writing guards lost, which records the unsynced changes that a power loss could undo. Changes to files are thus
+	// made and recorded one at a time.
 	writing sync.Mutex
 	lost    unsynced
 }
@@ -86,7 +87,7 @@ func (d *Disk) mount() error {
 // LosePower puts the files in a state that a power loss could leave, and returns the number of lost changes. The disk
 // must not be in use meanwhile.
 func (d *Disk) LosePower(random *rand.Rand) (lost int, err error) {
-	// Unmounting also drops the kernel's cache of the files.
+	// Unmount the disk while its files are changed. That also drops the kernel's cache of the files.
 	if err := d.server.Unmount(); err != nil {
 		return 0, fmt.Errorf("take the disk away: %w", err)
 	}

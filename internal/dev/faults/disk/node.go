@@ -50,8 +50,8 @@ func (n *node) Create(ctx context.Context, name string, flags, mode uint32, out 
 	return inode, file, fuseFlags, errno
 }
 
-// readable adds read access to a file that is opened for writing, so that its old content can be
-// saved.
+// readable adds read access to the open flags of a write-only file, so that the old content can be saved before each
+// write, for a simulated power loss. It also removes O_APPEND.
 func readable(flags uint32) uint32 {
 	if flags&syscall.O_ACCMODE == syscall.O_WRONLY {
 		flags = flags&^syscall.O_ACCMODE | syscall.O_RDWR

@@ -18,7 +18,7 @@ import (
 // not at all.
 const pageBytes = 4096
 
-// unsynced tracks what a power loss could destroy.
+// unsynced tracks the changes to a disk that have not been synced, and that a simulated power loss can therefore undo.
 type unsynced struct {
 	// names holds the unsynced changes to directory entries, in order.
 	names []change
@@ -150,7 +150,7 @@ func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	if size < c.size && random.IntN(2) == 0 {
-		// The truncation is lost.
+		// The file was truncated after its last sync, and the power loss undoes that truncation.
 		if err := file.Truncate(c.size); err != nil {
 			return 0, err
 		}
@@ -168,7 +168,8 @@ func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int
 		}
 	}
 	if size > c.size {
-		// Appended data survives in part, as zeros, or not at all.
+		// The file has grown since its last sync. The appended data is either cut off, or kept with some of its pages
+		// replaced by zeros.
 		return lost + 1, c.restoreEnd(file, size, share, random)
 	}
 	return lost, nil

@@ -28,8 +28,8 @@ type Fabric struct {
 	dropped atomic.Int64
 }
 
-// New creates a network with this process as its first host. It must run isolated (see Isolate),
-// because it changes this thread's network and mounts.
+// New creates a network with this process as its first host. The process must run in its own namespaces (see Isolate),
+// because New changes its network interfaces and mounts.
 func New() (*Fabric, error) {
 	f := &Fabric{closed: make(chan struct{})}
 	// Set up mount propagation so that the hosts see later mounts, but no mount leaks out of this process's mount

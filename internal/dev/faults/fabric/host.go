@@ -18,8 +18,8 @@ import (
 
 const (
 	device = "wire"
-	// packetBytes is the MTU. It is large, as it is on loopback, because the switch's cost depends on the number of
-	// packets.
+	// packetBytes is the MTU. It is large, as on loopback, because this process forwards each packet between the hosts
+	// itself, at a cost per packet.
 	packetBytes = 16 << 10
 )
 
@@ -36,8 +36,8 @@ type Host struct {
 	out  [maxHosts]link
 }
 
-// Do runs f inside the host, so that the processes and sockets that f creates belong to the host.
-// The first host is wherever this process is.
+// Do runs f inside the host's namespaces, so that the processes and sockets that f creates belong to the host. The host
+// with index 0 is the one that this process runs on, so for that host Do calls f directly.
 func (h *Host) Do(f func() error) error {
 	if h.index == 0 {
 		return f()
@@ -56,8 +56,8 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	return h.Do(cmd.Start)
 }
 
-// Dial connects from inside the host, bypassing the switch, so it reaches the host's own addresses
-// even if links are cut. The address must be a literal IP address.
+// Dial connects from inside the host. It thus reaches the host's own addresses even if the links to other hosts are
+// cut. The address must be a literal IP address.
 func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	err = h.Do(func() error {
 		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
@@ -66,7 +66,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn
 	return conn, err
 }
 
-// BindMount mounts the file by over path, for this host only.
+// BindMount makes the file that the argument by names appear at path, for this host only.
 func (h *Host) BindMount(path, by string) error {
 	return h.Do(func() error {
 		if err := unix.Mount(by, path, "", unix.MS_BIND, ""); err != nil {

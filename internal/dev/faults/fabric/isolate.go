@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// devices lists the devices that hosts and disks need, with their numbers. Some systems have the
-// devices but no device files.
+// devices maps the device files that the simulated network (TUN) and disks (FUSE) need to their minor numbers. Some
+// systems have these devices, but no files for them.
 var devices = map[string]uint32{"/dev/net/tun": 200, "/dev/fuse": 229}
 
 // findDevices creates any missing device files.
@@ -35,9 +35,9 @@ func findDevices() error {
 	return nil
 }
 
-// Isolate runs this program again, with args, in its own network, mount and process namespaces,
-// where it can create hosts and mounts without affecting the machine. All processes that it starts
-// exit with it. Isolate returns the exit code.
+// Isolate runs this program again, with args, in new network, mount and PID namespaces. There the child process can
+// create network interfaces and mounts without affecting the machine, and all processes that it starts exit with it.
+// Isolate returns the child's exit code.
 func Isolate(args ...string) (int, error) {
 	if err := findDevices(); err != nil {
 		return 0, err

@@ -10,7 +10,8 @@ import (
 // readsClock matches the calls that read the system clock.
 var readsClock = regexp.MustCompile(`\btime\.(Now|Since|Until)\b`)
 
-// clockOf is the source code through which a package reads the shifted clock.
+// clockOf is the template of a source file that is added to each package that reads the time. It defines replacements
+// for time.Now, time.Since and time.Until, which read a wall clock that tests can shift.
 const clockOf = `package %s
 
 import "github.com/oprc/oprc-pm/internal/dev/faults/clock"

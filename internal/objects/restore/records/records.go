@@ -18,8 +18,8 @@ import (
 )
 
 // UnitToRestore returns the unit whose objects a restore would replace, given a deployment's unit records in one
-// cluster. A change that the cluster has refused does not prevent a restore, because a lost claim, which needs a
-// restore, causes such a refusal.
+// cluster. The unit must not be changing, but a change that the cluster has refused does not count. A lost claim
+// (PersistentVolumeClaim) causes such a refusal, and a restore is needed to repair it.
 func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
 	if len(there) == 0 {
 		return unit, model.Errorf(model.CodeConflict, "the deployment has no unit there")
