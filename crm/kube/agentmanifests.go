@@ -42,7 +42,12 @@ func (m AgentManifests) Write(w io.Writer) error {
 	meta := fmt.Sprintf("{name: %s, namespace: %q, labels: %s, annotations: {%s: %q}}", name, m.Namespace, labels, clusterAnnotation, m.Cluster)
 	return template.Must(template.New("").Funcs(template.FuncMap{"json": quote}).Parse(agentTemplate)).Execute(w, struct {
 		AgentManifests
-		Name, Labels, Meta, Rules, Policy, TokenSum string
+		// Name, Labels and Meta are the name, the labels and the whole metadata of the agent's resources.
+		Name, Labels, Meta string
+		// Rules has the RBAC rules of the agent's Role, and Policy the NetworkPolicy that closes the CRM's port, as YAML.
+		Rules, Policy string
+		// TokenSum is a short hash of the agent's token.
+		TokenSum string
 	}{
 		AgentManifests: m, Name: name, Labels: labels, Rules: rulesYAML(), TokenSum: fmt.Sprintf("%.4x", sha256.Sum256([]byte(m.Token))),
 		Meta: meta, Policy: fmt.Sprintf(crmPolicy, meta, agentPeer(m.Cluster)),

@@ -20,7 +20,7 @@ type Verdict struct {
 	// PersistentVolumeClaim) in Kubernetes.
 	Stuck, OldPods, Differs bool
 	// Process identifies the data grid's process, if that process has passed its checks. ShardType is the shard type in
-	// the unit's ClassRuntime resource.
+	// the unit's ClassRuntime resource. It says how the data grid replicates its objects, such as none or mst.
 	Process, ShardType string
 	// Generation is the generation of the unit's ClassRuntime resource, or 0.
 	Generation int64

@@ -240,8 +240,9 @@ func (h *Handlers) ListBackups(rq web.Request, key string) error {
 // futureLeeway is how far the caller's clock may be ahead of the node's.
 const futureLeeway = time.Minute
 
-// choose returns the backup that id selects. id is a backup's id, a name such as "latest" or "before-7", or a time. An
-// explicit id may select a backup of any cluster, so that one site can take over the objects of another.
+// choose returns the backup that id selects. id is a backup's id, a name such as "latest" or "before-7" (the one before
+// revision 7), or a time. An explicit id may select a backup of any cluster, so that one site can take over the objects
+// of another.
 func (r *accessibleBackups) choose(ctx context.Context, rq web.Request, id string) (backup.Backup, error) {
 	if at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil

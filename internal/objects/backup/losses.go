@@ -69,9 +69,9 @@ func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objec
 		if len(lacking) == 0 || err != nil || b.ID <= e.last.ID || b.folder != e.last.folder || b.Damaged {
 			continue
 		}
-		// Ignore entries that a newer backup accounts for: a backup of the same volume that a restore made of the
-		// objects it replaced, or a backup that is itself an open loss. The former had its own check for lost data, and
-		// two losses should not contain the same entry.
+		// Ignore entries that a newer backup accounts for, in two cases. A restore backs up the objects of a
+		// volume before it replaces them, and that backup had its own check for lost data. And a backup may itself be an
+		// open loss, and two losses should not contain the same entry.
 		if b.Replaced && b.volume() == e.last.volume() {
 			err = a.objectsOf(ctx, b)(lacking.dropKeys)
 		} else if b.IsOpenLoss() {

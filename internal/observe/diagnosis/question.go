@@ -22,7 +22,7 @@ const (
 	AboutVitals = "vitals"
 )
 
-// Question is a request for information about a node. Nodes forward it to each other.
+// Question is a request to one node: for information, or for a change such as its log level. Nodes forward it to each other.
 type Question struct {
 	// Topic says what is asked. It is one of the About constants.
 	Topic string `json:"about"`
