@@ -124,6 +124,7 @@ func testAnOutdatedGuardCountsAsNone(t *testing.T) {
 	a.start()
 	s.awaitConnected(1)
 	s.run(cli.ExitOK, "rollout restart till --cluster s000 --wait")
+	contains(t, s.run(cli.ExitOK, "describe deployment till"), "run an agent there or set agents.image, and then oprc-pm rollout restart till --cluster s000")
 	contains(t, s.run(cli.ExitFailure, "objects restore till --cluster s000 --from-backup latest --yes"), "only a guard can write")
 
 	made := s.run(cli.ExitOK, "objects backups till --cluster s000 --now")

@@ -1,8 +1,10 @@
 package testproc
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -70,7 +72,7 @@ func TestAUnitGetsItsGuard(t *testing.T) {
 	s.applyTill(t, "")
 	before := s.unit(t)
 	s.run(t, "loses up to 35 s of writes; for the steps", "describe", "deployment", "D")
-	s.run(t, "Upgrade the agents", "describe", "cluster", "edge")
+	s.run(t, "only an agent that runs in a pod provides an image for guards", "describe", "cluster", "edge")
 	unable.Stop(t, sitePatience)
 	s.startAgentInPod(t, token)
 	s.run(t, "oprc-pm rollout restart D --cluster edge", "describe", "cluster", "edge")
@@ -99,7 +101,9 @@ func TestALostVolumeIsTold(t *testing.T) {
 	t.Parallel()
 	s := guardedSite(t, 1, `{}`)
 	s.applyTill(t, "")
-	s.run(t, "", "objects", "backups", "D", "--now")
+	// Without an object, the warning would last only until the leader has found that nothing is lost.
+	noError(t, s.edge.control(http.MethodPut, "/sim/objects/shop.C/o1", "sold", nil))
+	backup := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(s.run(t, "", "objects", "backups", "D", "--now"))
 	s.run(t, "", "rollout", "restart", "D", "--cluster", "edge", "--wait")
 	s.applyTill(t, "odgm: {volume: {sync: periodic}}")
 	joined := time.Now()
@@ -118,15 +122,18 @@ func TestALostVolumeIsTold(t *testing.T) {
 		return s.edge.ask(s.edge.HTTP, http.MethodPost, claims, `{"metadata": {"name": "`+unit.LiveClaim()+`"},
 			"spec": {"accessModes": ["ReadWriteOncePod"], "resources": {"requests": {"storage": "10Gi"}}}}`, nil)
 	})
-	s.await(t, "has started on an empty volume", "get deployments")
-	s.run(t, "", "objects", "restore", "D", "--from-backup", "latest", "--yes")
+	s.await(t, model.ObjectsLostText, "get deployments")
+	s.run(t, "", "objects", "restore", "D", "--from-backup", backup, "--yes")
 	s.await(t, model.OtherClaim(unit.LiveClaim()), "describe cluster edge")
 	if got := strings.Count(s.run(t, "", "get", "events"), model.ReasonStartedEmpty); got != 1 {
 		t.Errorf("got %d events about an empty start, want 1", got)
 	}
-	if list := s.run(t, "", "get", "deployments"); strings.Contains(list, "warning") {
-		t.Errorf("got a warning after the restore:\n%s", list)
-	}
+	waitFor(t, sitePatience, "no warning after the restore", func() error {
+		if list := s.run(t, "", "get", "deployments"); strings.Contains(list, "warning") {
+			return errors.New(list)
+		}
+		return nil
+	})
 }
 
 // Fault: A policy refuses root, or refuses our containers, or their image is missing.

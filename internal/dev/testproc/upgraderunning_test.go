@@ -433,7 +433,6 @@ func TestSitesOf011(t *testing.T) {
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1", "o1 of shop-1")
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
 	}
-	r.wantOutput(t, "describe deployment desk", "run an agent there or set agents.image, and then oprc-pm rollout restart desk --cluster shop-1")
 	r.wantChanged(t, "after the start")
 
 	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")
