@@ -105,7 +105,7 @@ func PeekKind(encoded []byte) byte {
 	if len(encoded) < 2 {
 		return 0
 	}
-	if _, inner := unwrap(encoded); len(inner) > 1 {
+	if inner := unwrap(encoded); len(inner) > 1 {
 		return max(encoded[1], inner[1])
 	}
 	return encoded[1]
@@ -331,7 +331,7 @@ const minProposal = 2 + 4 + 8
 // health records share one key. So do all commands that only record events, and all commands that
 // change access records.
 func PeekKey(encoded []byte) string {
-	_, encoded = unwrap(encoded)
+	encoded = unwrap(encoded)
 	d := decoder{rest: encoded}
 	_, k := d.byte(), kind(d.byte())
 	key := string(d.text())

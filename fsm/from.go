@@ -42,18 +42,16 @@ func appendFrom(b []byte, from storage.From) []byte {
 	return b
 }
 
-// unwrap returns the wrapper's content and the inner proposal. If the wrapper is absent or
-// malformed, it returns encoded itself.
-func unwrap(encoded []byte) (storage.From, []byte) {
+// unwrap returns the proposal inside the wrapper. If the wrapper is absent or malformed, it returns encoded itself.
+func unwrap(encoded []byte) []byte {
 	if len(encoded) < 2 || !isFrom(kind(encoded[1])) {
-		return storage.From{}, encoded
+		return encoded
 	}
 	d := decoder{rest: encoded[2:]}
-	from := d.from(kind(encoded[1]))
-	if d.err != nil {
-		return storage.From{}, encoded
+	if d.from(kind(encoded[1])); d.err != nil {
+		return encoded
 	}
-	return from, d.rest
+	return d.rest
 }
 
 // PeekTraceParent returns the trace context that an encoded proposal came with, or "".

@@ -10,13 +10,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+	_ "time/tzdata" // the image has no zones
 
 	"github.com/oprc/oprc-pm/model/internal/decode"
-
-	_ "time/tzdata"
 )
-
-// the image has no zones
 
 // WindowExample is a window as users write it.
 const WindowExample = "Mon-Fri 01:00-05:00 Europe/Oslo"

@@ -78,7 +78,9 @@ func testAnOutdatedAgentCanOnlyBeUpgraded(t *testing.T) {
 	if r := oprc(t, s.server, "", "objects", "list", "till", "--cluster", "s000"); r.code == cli.ExitOK {
 		t.Errorf("the objects were listed through an outdated agent: %s", r.out)
 	}
-	generations := func() string { return fmt.Sprint(regexp.MustCompile(`"generation":\d+`).FindAllString(a.deployments(), -1)) }
+	generations := func() string {
+		return fmt.Sprint(regexp.MustCompile(`"generation":\d+`).FindAllString(a.deployments(), -1))
+	}
 	before := generations()
 	s.run(cli.ExitOK, "delete deployment till --yes")
 	wait.For(t.Context(), 5*time.Minute)

@@ -425,17 +425,6 @@ func (p *player) elect() {
 	p.stop = p.lead(p.term)
 }
 
-// withOnly returns a value with only the named members of its JSON.
-func withOnly[T any](w *world, value T, names string) (kept T) {
-	var members map[string]json.RawMessage
-	encoded, err := json.Marshal(value)
-	w.must(cmp.Or(err, json.Unmarshal(encoded, &members)))
-	maps.DeleteFunc(members, func(name string, _ json.RawMessage) bool { return !slices.Contains(strings.Fields(names), name) })
-	encoded, err = json.Marshal(members)
-	w.must(cmp.Or(err, json.Unmarshal(encoded, &kept)))
-	return kept
-}
-
 func (p *player) backUp() {
 	p.settle()
 	p.note("back up the store")

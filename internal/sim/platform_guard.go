@@ -37,7 +37,7 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 	}
 	disk, space, id, err := grid.GuardReport()
 	report := tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: true, KnowsChanges: !grid.GuardIsOutdated()}
-	if note, written := grid.ChangeCheckpoint(); note != "" {
+	if note, written := grid.EpochNote(); note != "" {
 		report.WriteFingerprint = fmt.Sprint(written)
 	}
 	if err != nil || json.NewEncoder(conn).Encode(report) != nil {
@@ -93,7 +93,7 @@ func (g guardSource) Ledger() string {
 func (g guardSource) SetLedger(text string) error { return asGridError(g.grid.SetLedger(text)) }
 
 func (g guardSource) EpochNote() string {
-	text, _ := g.grid.ChangeCheckpoint()
+	text, _ := g.grid.EpochNote()
 	return text
 }
 

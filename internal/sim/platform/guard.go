@@ -98,10 +98,10 @@ func (g Process) SetLedger(text string) error {
 	})
 }
 
-// ChangeCheckpoint returns the content of the guard's checkpoint file. The guard sends changed objects to the control
+// EpochNote returns the content of the guard's checkpoint file. The guard sends changed objects to the control
 // plane's leader, and records in that file the sequence numbers up to which it has sent them. If the file exists,
 // written is the sequence number of the data grid's last write.
-func (g Process) ChangeCheckpoint() (text string, written uint64) {
+func (g Process) EpochNote() (text string, written uint64) {
 	_ = g.do(func() error { // SetEpochNote reports that the process has ended
 		if g.pod.claim != nil && g.pod.claim.note != "" {
 			text = g.pod.claim.note
@@ -114,7 +114,7 @@ func (g Process) ChangeCheckpoint() (text string, written uint64) {
 	return text, written
 }
 
-// SetEpochNote replaces the content of the guard's checkpoint file; see ChangeCheckpoint.
+// SetEpochNote replaces the content of the guard's checkpoint file; see EpochNote.
 func (g Process) SetEpochNote(text string) error {
 	return g.do(func() error {
 		if g.pod.claim == nil {

@@ -53,31 +53,31 @@ func checkJSON(text []byte) error {
 }
 
 // Next implements reader.
-func (r *jsonReader) Next() (part, error) {
+func (r *jsonReader) Next() (Part, error) {
 	if r.inList {
 		return r.element(true)
 	}
 	r.budget = r.limits
 	if r.decoder.PeekKind() == jsontext.KindInvalid {
 		if _, err := r.decoder.ReadToken(); errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return part{}, io.EOF
+			return Part{}, io.EOF
 		} else if err != nil {
-			return part{}, r.explain(err)
+			return Part{}, r.explain(err)
 		}
 	}
 	if r.each && r.decoder.PeekKind() == jsontext.KindBeginArray {
 		if _, err := r.decoder.ReadToken(); err != nil {
-			return part{}, r.explain(err)
+			return Part{}, r.explain(err)
 		}
 		return r.element(false)
 	}
 	n, err := r.value(0)
-	return part{Root: &n, Line: int(n.Line)}, r.explain(err)
+	return Part{Root: &n, Line: int(n.Line)}, r.explain(err)
 }
 
 // element returns the next element of a top-level list as a part. The last part is empty.
-func (r *jsonReader) element(resumed bool) (part, error) {
-	found := part{Root: &Node{Kind: List}, Resumed: resumed}
+func (r *jsonReader) element(resumed bool) (Part, error) {
+	found := Part{Root: &Node{Kind: List}, Resumed: resumed}
 	if r.inList = r.decoder.PeekKind() != jsontext.KindEndArray; !r.inList {
 		_, err := r.decoder.ReadToken()
 		return found, r.explain(err)

@@ -7,14 +7,14 @@ import (
 
 // Reader yields the documents of an input, and then io.EOF.
 type Reader interface {
-	Next() (part, error)
+	Next() (Part, error)
 }
 
-// part is a document, or some elements of a top-level list whose elements are documents. Such a
+// Part is a document, or some elements of a top-level list whose elements are documents. Such a
 // list comes in several parts if it is long, so that it is never in memory as a whole.
-type part struct {
+type Part struct {
 	Root *Node
-	// Line is where root begins.
+	// Line is where Root begins.
 	Line int
 	// Resumed means that the part, or the error in its place, belongs to the previous part's list.
 	Resumed bool
@@ -43,7 +43,7 @@ func OpenJSON(text []byte, each bool, known map[string]string) Reader {
 }
 
 // ReadOwnJSON reads one value that this program has encoded, so no limit applies.
-func ReadOwnJSON(text []byte) (part, error) {
+func ReadOwnJSON(text []byte) (Part, error) {
 	return newJSONReader(text, budget{values: math.MaxInt, bytes: math.MaxInt}, false, nil).Next()
 }
 

@@ -132,6 +132,7 @@ func (s *Scanner) Literal(text string) bool {
 	return true
 }
 
+// Null reads a null if one is next, and reports whether it did.
 func (s *Scanner) Null() bool { return s.Literal("null") }
 
 // Number reads a number as it is written.
@@ -195,7 +196,7 @@ func (s *Scanner) Skip(depth int) {
 			s.Skip(depth + 1)
 		}
 	case '"':
-		s.String()
+		_ = s.String()
 	case 't', 'f', 'n':
 		if !s.Literal("true") && !s.Literal("false") && !s.Null() {
 			s.Fail()

@@ -9,8 +9,10 @@ import (
 // to check and describe every value: all members in order, including duplicates, and the original
 // text of scalars.
 
+// Kind is the JSON type of a Node.
 type Kind uint8
 
+// The kinds of nodes.
 const (
 	Null Kind = iota
 	Bool

@@ -37,16 +37,16 @@ func newYAMLReader(source yamlSource, cut yamlCut, each bool, asJSON error) (*ya
 }
 
 // Next implements reader. An empty document is a null.
-func (r *yamlReader) Next() (part, error) {
+func (r *yamlReader) Next() (Part, error) {
 	r.budget = newBudget()
 	root, resumed, err := r.parser.next()
 	if errors.Is(err, io.EOF) {
-		return part{}, io.EOF
+		return Part{}, io.EOF
 	} else if err != nil {
-		return part{Resumed: resumed}, r.explain(err)
+		return Part{Resumed: resumed}, r.explain(err)
 	}
 	n, err := r.convert(root, 0, false)
-	return part{Root: &n, Line: root.Line, Resumed: resumed}, err
+	return Part{Root: &n, Line: root.Line, Resumed: resumed}, err
 }
 
 // convert turns a parsed value into a node and follows aliases. depth counts the enclosing lists,

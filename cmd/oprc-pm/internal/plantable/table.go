@@ -57,7 +57,7 @@ func unitRows(d model.Plan) (rows []row) {
 			continue
 		}
 		r := row{
-			cluster: c.Cluster, action: string(c.Action), image: revisiontext.ShortNames(images[c.Unit]), unit: c.Unit, replaces: c.Replaces,
+			cluster: c.Cluster, action: c.Action, image: revisiontext.ShortNames(images[c.Unit]), unit: c.Unit, replaces: c.Replaces,
 			score: verdicts[c.Cluster].Score, why: []string{c.Reason},
 		}
 		if old, isHere := changes[place{c.Cluster, c.Replaces}]; isHere {
