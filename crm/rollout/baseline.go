@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The deployments of a group (its members) share one rollout. When running deployments join a group, the group starts
-// with a baseline revision, and Baseline is one member's part of it. It has the content of the member's good revision
+// Baseline is one deployment's part of the revision that a group starts with when running deployments join it. The
+// deployments of a group (its members) share one rollout. The baseline has the content of the member's good revision
 // (the newest one that has passed), so it changes no unit.
 type Baseline struct {
 	// Revision is the revision to store. Its creation time and its author are not set yet.

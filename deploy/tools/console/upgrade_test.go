@@ -62,11 +62,10 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	p := newControlPlane(t, before, true)
 	p.page.Store(p.nodes[0])
-	b.open(p.url)
+	b.open(p.url + "/#/deployments")
 	b.see("Deployments", "Record")
 
 	p.upgrade(p.nodes[0], path)
-	b.goTo("#/deployments")
 	b.do(chromedp.Reload())
 	b.see("Record", "Running", "Live")
 	b.click("Record")
