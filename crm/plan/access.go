@@ -80,13 +80,3 @@ func (p *Plan) findBlocked(have []model.UnitStatus, capabilities func(string) Ca
 func (p Plan) LeavesUnchanged(cluster string) bool {
 	return slices.ContainsFunc(p.Blocked, func(blocked string) bool { return blocked == cluster || p.replaces(blocked) == cluster })
 }
-
-// someLackAccess reports whether a cluster was passed over because it could not give a unit its secrets.
-func (w *work) someLackAccess() bool {
-	for i := range w.clusters {
-		if w.states[i].last == rejectedNoAccess || w.rejectNew(i, w.states[i].named) == rejectedNoAccess {
-			return true
-		}
-	}
-	return false
-}

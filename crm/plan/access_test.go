@@ -29,6 +29,9 @@ func TestClustersWithoutAccessAreNotChosenForSecrets(t *testing.T) {
 
 	_, err := fails(t, unregister(in, "c"), ReasonNoFit)
 	contains(t, err.Message, "2 are "+withoutAccess+" (a, b); see oprc-pm clusters access a")
+	if !err.NeedsAccess {
+		t.Errorf("got %#v, want NeedsAccess", err)
+	}
 	found := unregister(in, "c")
 	found.Clusters[0].AccessUndetected = true
 	p = keepIn(found, mustMake(t, found), nil)

@@ -81,14 +81,15 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		return Plan{}, errNeedsAll
 	}
 	slices.Sort(w.stranded)
-	plan.Stranded, plan.StrandedReason, plan.Shortfall = w.stranded, w.whyStays(), w.shortfall()
+	shortfall, needsAccess := w.shortfall()
+	plan.Stranded, plan.StrandedReason, plan.Shortfall = w.stranded, w.whyStays(), shortfall
 	plan.Requirements = w.requirements()
 	w.explain(&plan)
 	if plan.UnknownWithStandIn = w.stoodIn(plan.UnknownEnvs); w.presentPlaces() == 0 {
 		if plan.Shortfall == "" {
 			return plan, unknownError(plan.UnknownEnvs)
 		}
-		return plan, &Error{Reason: ReasonNoFit, Message: "no cluster fits: " + plan.Shortfall, NeedsAccess: w.secrets && w.someLackAccess()}
+		return plan, &Error{Reason: ReasonNoFit, Message: "no cluster fits: " + plan.Shortfall, NeedsAccess: w.secrets && needsAccess}
 	}
 	if unresolved != nil {
 		return plan, unresolved

@@ -19,11 +19,15 @@ func (w *work) missing() int {
 }
 
 // shortfall explains why fewer clusters were selected than required, or returns "" if there are
-// enough.
-func (w *work) shortfall() string {
+// enough. needsAccess means that one of the clusters that it counts could not give a unit its secrets.
+func (w *work) shortfall() (text string, needsAccess bool) {
 	var parts []string
+	tally := func(clusters []int) string {
+		needsAccess = needsAccess || slices.ContainsFunc(clusters, func(i int) bool { return w.whyUnused(i) == rejectedNoAccess })
+		return w.tally(clusters)
+	}
 	if len(w.dropped) > 0 {
-		parts = append(parts, "targets that cannot be used: "+w.tally(w.dropped))
+		parts = append(parts, "targets that cannot be used: "+tally(w.dropped))
 	}
 	for n := range w.groups {
 		g := &w.groups[n]
@@ -44,7 +48,7 @@ func (w *work) shortfall() string {
 		}
 		found, why := fmt.Sprintf("found %d of %d clusters", have, g.number), "there are no others"
 		if len(others) > 0 {
-			why = w.tally(others)
+			why = tally(others)
 		}
 		switch {
 		case g.environment != "":
@@ -55,7 +59,7 @@ func (w *work) shortfall() string {
 			parts = append(parts, found, why)
 		}
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; "), needsAccess
 }
 
 // whyStays explains why the deployment stays in clusters that it should leave (w.stranded): no other cluster can
@@ -84,14 +88,19 @@ func (w *work) whyStays() string {
 	return text
 }
 
+// whyUnused returns the reason for which cluster i was not selected.
+func (w *work) whyUnused(i int) rejection {
+	if reason := w.rejectNew(i, w.states[i].named); reason != fits {
+		return reason
+	}
+	return w.states[i].last
+}
+
 // tally returns a text that groups clusters by why they are not used, such as "2 are Unhealthy (a, b), 1 is full (c)".
 func (w *work) tally(clusters []int) string {
 	var names [rejections][]string
 	for _, i := range clusters {
-		reason := w.rejectNew(i, w.states[i].named)
-		if reason == fits {
-			reason = w.states[i].last
-		}
+		reason := w.whyUnused(i)
 		names[reason] = append(names[reason], w.clusters[i].Name)
 	}
 	const enough = 5
