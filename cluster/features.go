@@ -44,14 +44,14 @@ func (n *Node) AllUpgraded() error {
 	return storage.RequireLevel(storage.CurrentLevel, behind)
 }
 
-// hasNewestFormat reports whether the local state has the format that only this release can open.
+// hasNewestFormat reports whether the local state has a format that only this release can open.
 func (n *Node) hasNewestFormat() bool {
 	format := 0
 	_, err := n.fsm.View(func(r storage.Reader) (err error) {
 		format, err = storage.FormatOfContent(r)
 		return err
 	})
-	return err == nil && format == storage.StateFormat
+	return err == nil && format >= storage.DefaultsFormat
 }
 
 // checkKind refuses an encoded proposal that some server could not decode. The proposer has checked

@@ -80,6 +80,8 @@ type ClusterConfig struct {
 	// The remaining fields are used for placing deployments; see model.Cluster.
 	Labels           map[string]string
 	Environments     []string
+	// Protected protects the cluster. False leaves the stored protection as it is.
+	Protected bool
 	Weight, Capacity *uint32
 }
 
@@ -255,6 +257,9 @@ func (c ClusterConfig) document(name string) model.Cluster {
 		ManagedBy: model.ManagedByConfig,
 	}
 	cluster.Protocol = cmp.Or(cluster.Protocol, model.ProtocolHTTP)
+	if c.Protected {
+		cluster.Protected = new(true)
+	}
 	if c.Auth.Type != AuthUnset {
 		cluster.Auth = &model.ClusterAuth{Type: model.ClusterAuthType(c.Auth.Type)}
 	}

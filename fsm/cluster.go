@@ -18,6 +18,12 @@ func (a *applier) putCluster(p storage.Proposal, c storage.PutCluster) (storage.
 	if rejected := a.checkPut(old, c.Document, c.Mode, c.IfMatch, what); rejected != nil {
 		return *rejected, nil
 	}
+	stated := storage.ClusterGuards(c.Document)
+	guards, err := a.clusterGuards(c, old, stated)
+	if err != nil {
+		return storage.Result{}, err
+	}
+	c.Document = guards.Into(c.Document)
 	if string(old.user) == string(c.Document) {
 		return a.unchanged(old), nil
 	}
@@ -28,6 +34,14 @@ func (a *applier) putCluster(p storage.Proposal, c storage.PutCluster) (storage.
 		}
 		if manager == model.ManagedByConfig {
 			return a.reject(model.CodeConflict, "%s is managed by the nodes' configuration: change it there", what)
+		}
+	}
+	if rejected, err := a.checkClusterProtection(c.Name, old, guards.Protected); rejected != nil || err != nil {
+		return deref(rejected), err
+	}
+	if stated.AreStated() {
+		if _, err := a.raiseFormatTo(storage.VersionsFormat); err != nil {
+			return storage.Result{}, err
 		}
 	}
 	stamp := a.nextStamp(old, p.At)
@@ -51,6 +65,9 @@ func (a *applier) deleteCluster(p storage.Proposal, c storage.DeleteCluster) (st
 	what := subject{"cluster", c.Name}
 	if rejected := a.checkDelete(old, c.IfMatch, what); rejected != nil {
 		return *rejected, nil
+	}
+	if rejected, err := a.checkClusterProtection(c.Name, old, false); rejected != nil || err != nil {
+		return deref(rejected), err
 	}
 	if len(units) > 0 && !c.Force {
 		return a.reject(model.CodeConflict, "%s has %s: drain it first, or force the deletion", what, countUnits(units))

@@ -91,12 +91,15 @@ const (
 	kindPutPublications          kind = 43
 	// kindCommitPublicationsRestore is a CommitRestore of a backup with publications.
 	kindCommitPublicationsRestore kind = 44
-	// kindCommitDefaultsRestore is a CommitRestore of a backup with recorded defaults.
+	// kindCommitDefaultsRestore is a CommitRestore of a backup with recorded defaults, or with versions.
 	kindCommitDefaultsRestore kind = 45
+	kindPutVersion            kind = 46
+	// kindFromReleaser is a kindFromSender that also says where the sender is a releaser, and whether it promotes.
+	kindFromReleaser kind = 47
 )
 
 // MaxKind is the newest kind of command, and PreviousMaxKind the newest that the previous release can decode.
-const MaxKind, PreviousMaxKind = byte(kindCommitDefaultsRestore), byte(kindCommitPublicationsRestore)
+const MaxKind, PreviousMaxKind = byte(kindFromReleaser), byte(kindCommitPublicationsRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -158,6 +161,8 @@ func documentSize(command storage.Command) int {
 	switch c := command.(type) {
 	case storage.PutPackage:
 		return len(c.Document)
+	case storage.PutVersion:
+		return len(c.Document)
 	case storage.PutDeployment:
 		return len(c.Document)
 	case storage.UpdateRuntimeState:
@@ -200,6 +205,9 @@ func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []b
 	case storage.PutPackage:
 		k, b = appendPackage(b, c)
 		return k, c.Name, b, nil
+	case storage.PutVersion:
+		b = appendText(appendText(appendText(b, c.Version), c.Digest), c.Document)
+		return kindPutVersion, c.Package, appendBool(b, c.Imported), nil
 	case storage.DeletePackage:
 		b = binary.AppendUvarint(b, c.IfMatch)
 		return kindDeletePackage, c.Name, appendBool(b, c.Cascade), nil
@@ -364,7 +372,7 @@ func PeekKey(encoded []byte) string {
 			return ""
 		}
 		return storage.ClusterPrefix + key
-	case kindPutPackage, kindPutPackageForced:
+	case kindPutPackage, kindPutPackageForced, kindPutVersion:
 		return storage.PackagePrefix + key
 	case kindUpdateRuntimeState:
 		return storage.RuntimeStatePrefix + key
@@ -400,6 +408,8 @@ func (d *decoder) command(k kind, key string) storage.Command {
 			Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text(),
 			Tags: d.texts(), Dependencies: d.texts(), Classes: d.texts(), Force: k == kindPutPackageForced,
 		}
+	case kindPutVersion:
+		return storage.PutVersion{Package: key, Version: string(d.text()), Digest: string(d.text()), Document: d.text(), Imported: d.bool()}
 	case kindDeletePackage:
 		return storage.DeletePackage{Name: key, IfMatch: d.uvarint(), Cascade: d.bool()}
 	case kindPutDeployment, kindPutDeploymentKept:

@@ -34,6 +34,10 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 		return *rejected, nil
 	}
 	observed, deleting := cutDeletionMark(old.observed)
+	change, err := inheritGuards(&c, old)
+	if err != nil {
+		return storage.Result{}, err
+	}
 	if string(old.user) == string(c.Document) && !deleting {
 		return a.unchanged(old), nil
 	}
@@ -50,15 +54,17 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 			return deref(rejected), err
 		}
 	}
-	declared, err := declaredClasses.Of(c.Package, pkg)
-	if err != nil {
-		return storage.Result{}, fmt.Errorf("read package %s: %w", c.Package, err)
-	}
-	if !declared[c.Class] {
-		return a.rejectField(model.CodeInvalid, "class_key", "package %q has no class %q", c.Package, c.Class)
-	}
-	if rejected, err := a.countChange(storage.KindDeployment, old, project, c.Document); rejected != nil || err != nil {
+	if rejected, err := a.checkGuards(c, old, change, project); rejected != nil || err != nil {
 		return deref(rejected), err
+	}
+	if rejected, err := a.checkClass(c, change.after.Version, pkg); rejected != nil || err != nil {
+		return deref(rejected), err
+	}
+	if rejected, err := a.countDeployment(c, old, change, project); rejected != nil || err != nil {
+		return deref(rejected), err
+	}
+	if err := a.storeGuards(c.Key, change); err != nil {
+		return storage.Result{}, err
 	}
 	if err := a.reindexDeployment(c.Key, old, []string{c.Package}, c.Environments); err != nil {
 		return storage.Result{}, err
@@ -77,6 +83,33 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 		return result, a.putMoved(old.project, storage.KindDeployment, c.Key, key, document)
 	}
 	return result, a.put(storage.KindDeployment, c.Key, key, document)
+}
+
+// checkClass enforces that the deployment's class is in the version that it pins, or else in its package.
+func (a *applier) checkClass(c storage.PutDeployment, version string, pkg []byte) (_ *storage.Result, err error) {
+	name, what := c.Package, subject{"package", c.Package}.String()
+	if version != "" {
+		name, what = storage.VersionID(c.Package, version), "version "+version+" of "+what
+		if pkg, err = a.tx.Get(storage.VersionKey(c.Package, version)); err != nil {
+			return nil, err
+		}
+		if pkg == nil {
+			return a.rejectionOfField(model.CodeNotFound, "package_version", "%s does not exist", what), nil
+		}
+		if bytes.Contains(c.Document, storage.PinnedClassMark) { // the rollback brings its own class
+			return nil, nil
+		}
+	}
+	declared, err := declaredClasses.Of(name, pkg)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read package %s: %w", name, err)
+	case declared[c.Class]:
+		return nil, nil
+	case version != "":
+		return a.rejectionOfField(model.CodeInvalid, "class_key", "%s has no class %q", what, c.Class), nil
+	}
+	return a.rejectionOfField(model.CodeInvalid, "class_key", "package %q has no class %q", c.Package, c.Class), nil
 }
 
 // raiseFormatFor shuts out the releases that would mishandle a deployment's document.
@@ -142,6 +175,9 @@ func (a *applier) deleteDeployment(p storage.Proposal, c storage.DeleteDeploymen
 	if _, deleting := cutDeletionMark(old.observed); deleting {
 		return a.unchanged(old), nil
 	}
+	if storage.DeploymentGuards(old.user).Protected && !a.mayRelease(old.project) {
+		return *a.needsReleaser(c.Key), nil
+	}
 	return a.markDeleted(c.Key, p.At)
 }
 
@@ -150,6 +186,9 @@ func (a *applier) deleteDeployment(p storage.Proposal, c storage.DeleteDeploymen
 func (a *applier) markDeleted(name string, at time.Time) (storage.Result, error) {
 	old, err := a.load(storage.DeploymentKey(name))
 	if err != nil {
+		return storage.Result{}, err
+	}
+	if err := a.unpin(name, old); err != nil {
 		return storage.Result{}, err
 	}
 	units, err := storage.HoldsPrefix(a.tx, storage.UnitsOf(name))

@@ -22,7 +22,7 @@ func TestTermsAreReadFromTheHead(t *testing.T) {
 	text := "text"
 	number := uint32(1)
 	p := model.Package{
-		Name: "p", Version: &text, Dependencies: []string{"z", "a", "a"}, Disabled: true,
+		Name: "p", Version: &text, Dependencies: []string{"z", "a", "a"}, Disabled: new(true),
 		Metadata: model.PackageMetadata{Author: &text, Description: &text, Tags: []string{"y", "b", "b"}, CreatedAt: &text},
 		Classes:  []model.Class{{Key: "one"}, {Key: "two", StateSpec: &model.StateSpecification{}}},
 		Functions: []model.Function{{

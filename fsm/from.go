@@ -3,6 +3,7 @@ package fsm
 import (
 	"encoding/binary"
 	"fmt"
+	"github.com/go-json-experiment/json/jsontext"
 	"strconv"
 	"unicode/utf8"
 
@@ -14,11 +15,14 @@ import (
 //
 //	version(1) kindFrom(1) requestID traceParent accessIndex proposal
 //	version(1) kindFromSender(1) requestID traceParent accessIndex by byName projects proposal
+//	version(1) kindFromReleaser(1) requestID traceParent accessIndex by byName projects releases promotion proposal
 //
 // The inner proposal is encoded exactly like an unwrapped one. So a leader can remove the wrapper
 // for servers that do not know it, unless the wrapper has projects (kindFromProjects).
 
-func isFrom(k kind) bool { return k == kindFrom || k == kindFromSender || k == kindFromProjects }
+func isFrom(k kind) bool {
+	return kindFrom <= k && k <= kindFromProjects || k == kindFromReleaser
+}
 
 // appendFrom appends the wrapper that precedes a proposal, or nothing if from is empty.
 func appendFrom(b []byte, from storage.From) []byte {
@@ -27,6 +31,8 @@ func appendFrom(b []byte, from storage.From) []byte {
 	}
 	k := kindFrom
 	switch {
+	case from.Releases != "", from.Promotion != "":
+		k = kindFromReleaser
 	case from.Projects != "":
 		k = kindFromProjects
 	case from.By != (model.ChangedBy{}):
@@ -38,6 +44,9 @@ func appendFrom(b []byte, from storage.From) []byte {
 	if k != kindFrom {
 		b = appendText(appendText(b, from.By.By), from.By.ByName)
 		b = appendText(b, from.Projects)
+	}
+	if k == kindFromReleaser {
+		b = appendText(appendText(b, from.Releases), from.Promotion)
 	}
 	return b
 }
@@ -69,7 +78,9 @@ func (d *decoder) from(k kind) storage.From {
 	if k != kindFrom {
 		from.By = model.ChangedBy{By: string(d.text()), ByName: string(d.text())}
 		from.Projects = string(d.text())
-		if d.err == nil && (from.Projects != "") != (k == kindFromProjects) {
+		if k == kindFromReleaser {
+			from.Releases, from.Promotion = string(d.text()), string(d.text())
+		} else if d.err == nil && (from.Projects != "") != (k == kindFromProjects) {
 			d.fail(fmt.Errorf("unknown request metadata: it was written by a newer release"))
 		}
 	}
@@ -103,10 +114,10 @@ func (c *storableCheck) from(from storage.From) {
 			}
 		}
 	}
-	if len(from.Projects) > maxTerm {
+	if len(from.Projects) > maxTerm || len(from.Releases) > maxTerm {
 		c.fail("the request is limited to too many projects")
 	}
-	for _, text := range []string{from.By.By, from.By.ByName} {
+	for _, text := range []string{from.By.By, from.By.ByName, from.Promotion} {
 		if len(text) > storage.MaxSender || !utf8.ValidString(text) {
 			c.fail("the sender of the request must be text of at most %d bytes: %.64q", storage.MaxSender, text)
 		}
@@ -140,6 +151,9 @@ func (a *applier) noteRequest(observed []byte, generation uint64) []byte {
 		mark = strconv.AppendQuote(append(mark, `,"id":`...), a.from.RequestID)
 		if a.from.TraceParent != "" {
 			mark = strconv.AppendQuote(append(mark, `,"trace_parent":`...), a.from.TraceParent)
+		}
+		if a.from.Promotion != "" {
+			mark, _ = jsontext.AppendQuote(append(mark, `,"promotion":`...), a.from.Promotion) // checkStorable has found it valid
 		}
 		observed = joinMembers(append(mark, '}'), cutRequest(observed))
 	}

@@ -178,7 +178,7 @@ func (g *generator) access() storage.Command {
 }
 
 func (g *generator) putPackage() storage.Command {
-	p := model.Package{Name: g.name("p", 8), Dependencies: g.some("p", 8), Disabled: g.IntN(4) == 0}
+	p := model.Package{Name: g.name("p", 8), Dependencies: g.some("p", 8), Disabled: new(g.IntN(4) == 0)}
 	p.Metadata.Tags = g.some("tag", 5)
 	for _, key := range g.some("class", 3) {
 		p.Classes = append(p.Classes, model.Class{Key: key})

@@ -95,7 +95,11 @@ func goldenProposals() map[string]storage.Proposal {
 	sender.From.By = model.ChangedBy{By: "token:k2x9a0bzq1m7", ByName: "Ana Müller"}
 	limited := sender
 	limited.From.Projects = "shop,web"
+	releaser := limited
+	releaser.From.Releases, releaser.From.Promotion = "shop", "promoted from staging"
 	return map[string]storage.Proposal{
+		"from_releaser":               releaser,
+		"put_version":                 propose(storage.PutVersion{Package: "shop", Version: "1.4.0", Digest: "9f86", Document: []byte(`"name":"shop"`), Imported: true}),
 		"from":                        from,
 		"from_sender":                 sender,
 		"from_projects":               limited,

@@ -173,6 +173,8 @@ func (a *applier) apply(p storage.Proposal) (storage.Result, error) {
 		return a.mintClusterID(c)
 	case storage.PutPackage:
 		return a.putPackage(p, c)
+	case storage.PutVersion:
+		return a.putVersion(p, c)
 	case storage.DeletePackage:
 		return a.deletePackage(p, c)
 	case storage.PutDeployment:

@@ -73,11 +73,15 @@ func (a *applier) obstacles(moving []string, to string) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read package %s: %w", name, err)
 		}
-		dependants, err := a.names(storage.ByDependency, name, -1)
+		dependants, err := a.dependants(name, -1)
 		if err != nil {
 			return nil, err
 		}
-		for _, other := range terms.dependencies {
+		ofVersions, err := a.keptDependencies(name)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range slices.Compact(slices.Sorted(slices.Values(append(ofVersions, terms.dependencies...)))) {
 			if project, stays, err := a.staysElsewhere(other, moving, to); err != nil {
 				return nil, err
 			} else if stays && project != model.SharedProject {
@@ -85,7 +89,7 @@ func (a *applier) obstacles(moving []string, to string) ([]string, error) {
 			}
 		}
 		for _, other := range dependants {
-			if project, stays, err := a.staysElsewhere(other, moving, to); err != nil {
+			if project, stays, err := a.staysElsewhere(model.DependencyName(other), moving, to); err != nil {
 				return nil, err
 			} else if stays && to != model.SharedProject {
 				found = append(found, fmt.Sprintf("%q of project %q depends on %q", other, project, name))
@@ -116,6 +120,13 @@ func (a *applier) staysElsewhere(name string, moving []string, to string) (proje
 func (a *applier) movePackage(name, to string) error {
 	from, err := a.restamp(storage.KindPackage, name, storage.PackageKey(name), to)
 	if err != nil {
+		return err
+	}
+	pinned, err := storage.PinnedUsage(a.tx, name)
+	if err != nil {
+		return err
+	}
+	if _, err := a.moveUsage(from, pinned, to, pinned); err != nil { // checked once everything has moved
 		return err
 	}
 	if err := a.moveEvents(model.EventAboutPackage, name, from, to); err != nil {

@@ -32,6 +32,11 @@ func (a *applier) putPackage(p storage.Proposal, c storage.PutPackage) (storage.
 		return storage.Result{}, fmt.Errorf("read package %s: %w", c.Name, err)
 	}
 	project := a.projectFor(old)
+	if old.exists() && !a.mayRelease(project) && storage.IsDisabled(old.user) != storage.IsDisabled(c.Document) {
+		if rejected, err := a.checkNoneProtected(c.Name, "changing disabled"); rejected != nil || err != nil {
+			return deref(rejected), err
+		}
+	}
 	if rejected, err := a.checkDependencies(c, before.dependencies, project); rejected != nil || err != nil {
 		return deref(rejected), err
 	}
@@ -48,6 +53,11 @@ func (a *applier) putPackage(p storage.Proposal, c storage.PutPackage) (storage.
 	}
 	if err := a.reindex(storage.ByDependency, c.Name, before.dependencies, c.Dependencies); err != nil {
 		return storage.Result{}, err
+	}
+	if len(c.Dependencies) > 0 && storage.HasConstraint(c.Document) {
+		if _, err := a.raiseFormatTo(storage.VersionsFormat); err != nil {
+			return storage.Result{}, err
+		}
 	}
 	stamp := a.nextStamp(old, p.At)
 	result := a.putResult(old, stamp)
@@ -86,7 +96,12 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 	if !slices.ContainsFunc(c.Dependencies, func(d string) bool { return !slices.Contains(before, d) }) {
 		return nil, nil // Only a new dependency can close a cycle.
 	}
-	path, err := a.findCycle(c)
+	return a.checkCycle(c.Name, c.Dependencies)
+}
+
+// checkCycle enforces that a package does not reach itself through these dependencies.
+func (a *applier) checkCycle(pkg string, dependencies []string) (*storage.Result, error) {
+	path, err := a.findCycle(pkg, dependencies)
 	if err != nil || path == nil {
 		return nil, err
 	}
@@ -100,10 +115,11 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 // maxShownCycle bounds how many packages of a cycle a message names.
 const maxShownCycle = 8
 
-// findCycle returns the path from c's package through its new dependencies back to itself, or nil.
-// A cycle is only possible if something depends on the package.
-func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
-	dependants, err := a.names(storage.ByDependency, c.Name, 1)
+// findCycle returns the path from a package through its new dependencies back to itself, or nil. It follows the
+// dependencies of each latest package, and of the versions that deployments pin. A cycle is only possible if something
+// depends on the package.
+func (a *applier) findCycle(pkg string, added []string) ([]string, error) {
+	dependants, err := a.dependants(pkg, 1)
 	if err != nil || len(dependants) == 0 {
 		return nil, err
 	}
@@ -111,8 +127,8 @@ func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
 	var visit func(name string, dependencies []string) ([]string, error)
 	visit = func(name string, dependencies []string) ([]string, error) {
 		for _, dependency := range dependencies {
-			if dependency == c.Name {
-				return []string{name, c.Name}, nil
+			if dependency == pkg {
+				return []string{name, pkg}, nil
 			}
 			if seen[dependency] {
 				continue
@@ -126,7 +142,11 @@ func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
 			if err != nil {
 				return nil, fmt.Errorf("read package %s: %w", dependency, err)
 			}
-			path, err := visit(dependency, terms.dependencies)
+			pinned, err := a.pinnedDependencies(dependency)
+			if err != nil {
+				return nil, err
+			}
+			path, err := visit(dependency, append(terms.dependencies, pinned...))
 			if err != nil {
 				return nil, err
 			}
@@ -136,7 +156,7 @@ func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
 		}
 		return nil, nil
 	}
-	return visit(c.Name, c.Dependencies)
+	return visit(pkg, added)
 }
 
 // maxShownNames limits how many classes, and how many deployments per class, a message names.
@@ -164,7 +184,7 @@ func (a *applier) checkClassesOfDeployments(c storage.PutPackage) (*storage.Resu
 		if err != nil {
 			return false, err
 		}
-		if _, deleting := cutDeletionMark(deployment.observed); deleting {
+		if _, deleting := cutDeletionMark(deployment.observed); deleting || storage.DeploymentGuards(deployment.user).Version != "" {
 			return true, nil
 		}
 		terms, err := deploymentTerms(deployment.raw)
@@ -217,7 +237,12 @@ func (a *applier) deletePackage(p storage.Proposal, c storage.DeletePackage) (st
 	if rejected := a.checkDelete(old, c.IfMatch, what); rejected != nil {
 		return *rejected, nil
 	}
-	dependants, err := a.names(storage.ByDependency, c.Name, 5)
+	if !a.mayRelease(old.project) {
+		if rejected, err := a.checkNoneProtected(c.Name, "deleting it"); rejected != nil || err != nil {
+			return deref(rejected), err
+		}
+	}
+	dependants, err := a.dependants(c.Name, 5)
 	if err != nil {
 		return storage.Result{}, err
 	}
@@ -253,6 +278,9 @@ func (a *applier) deletePackage(p storage.Proposal, c storage.DeletePackage) (st
 		return storage.Result{}, err
 	}
 	if err := a.dropScripts(c.Name); err != nil {
+		return storage.Result{}, err
+	}
+	if err := a.dropVersions(c.Name); err != nil {
 		return storage.Result{}, err
 	}
 	a.project = old.project // not the project of a deployment left by an earlier package of that name
@@ -298,9 +326,19 @@ func packageTerms(document []byte) (indexTerms, error) {
 		return indexTerms{}, nil
 	}
 	if terms, ok := quickTerms(document); ok {
-		return terms, nil
+		return terms.withoutConstraints(), nil
 	}
-	return decodeTerms(document)
+	terms, err := decodeTerms(document)
+	return terms.withoutConstraints(), err
+}
+
+// withoutConstraints keeps only the names of the dependencies, which is all that the state machine knows of them.
+func (t indexTerms) withoutConstraints() indexTerms {
+	for i, dependency := range t.dependencies {
+		t.dependencies[i] = model.DependencyName(dependency)
+	}
+	slices.Sort(t.dependencies)
+	return t
 }
 
 // decodeTerms is the general form of packageTerms, which works for every document.

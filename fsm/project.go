@@ -64,7 +64,7 @@ func (a *applier) namesToTell(packages []string) ([]string, error) {
 	}
 	var told []string
 	for _, name := range packages {
-		document, err := a.tx.Get(storage.PackageKey(name))
+		document, err := a.tx.Get(storage.PackageKey(model.DependencyName(name))) // it may name a version
 		if err != nil {
 			return nil, err
 		}

@@ -35,6 +35,11 @@ func (c *storableCheck) command(command storage.Command) {
 		c.document(command.Document)
 		c.terms("tag", command.Tags)
 		c.terms("dependency", command.Dependencies)
+	case storage.PutVersion:
+		c.name("package", command.Package)
+		c.name("version", command.Version)
+		c.term("digest", command.Digest)
+		c.document(command.Document)
 	case storage.DeletePackage:
 		c.name("package", command.Name)
 	case storage.PutDeployment:

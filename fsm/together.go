@@ -10,13 +10,15 @@ import (
 )
 
 // applyTogether runs commands on an overlay, where they see each other's changes, and writes the
-// changes only if all commands are accepted. One rule spans several documents, and is checked at
-// the end: no deployed class may be removed.
+// changes only if all commands are accepted. The rules that span several documents are checked at
+// the end: no deployed class may be removed, and the members of a group must agree.
 func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage.Result, error) {
 	trial := storage.NewOverlay(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, together: true}
 	all := storage.Result{Index: a.index, Outcome: storage.Unchanged}
 	var changed []storage.PutPackage
+	var deployments []storage.PutDeployment
+	var versions []storage.PutVersion
 	for _, command := range c.Commands {
 		p.Command = command
 		result, err := b.apply(p)
@@ -30,8 +32,23 @@ func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage
 			continue
 		}
 		all.Outcome = storage.Updated
-		if pkg, ok := command.(storage.PutPackage); ok && result.Outcome == storage.Updated && !pkg.Force {
-			changed = append(changed, pkg)
+		switch c := command.(type) {
+		case storage.PutPackage:
+			if result.Outcome == storage.Updated && !c.Force {
+				changed = append(changed, c)
+			}
+		case storage.PutDeployment:
+			deployments = append(deployments, c)
+		case storage.PutVersion:
+			versions = append(versions, c)
+		}
+	}
+	if rejected, err := b.checkGroupsTogether(deployments); rejected != nil || err != nil {
+		return deref(rejected), err
+	}
+	for _, version := range versions { // only now is it known which versions are pinned
+		if err := b.pruneAfter(version); err != nil {
+			return storage.Result{}, err
 		}
 	}
 	for _, pkg := range changed {
@@ -62,6 +79,8 @@ func subjectOf(command storage.Command) (kind, name string) {
 	switch c := command.(type) {
 	case storage.PutPackage:
 		return "package", c.Name
+	case storage.PutVersion:
+		return "version", c.Package + "@" + c.Version
 	case storage.PutDeployment:
 		return "deployment", c.Key
 	default:
@@ -108,7 +127,7 @@ func appendTogether(b []byte, c storage.Together) ([]byte, error) {
 func (d *decoder) together() storage.Command {
 	var c storage.Together
 	for n := d.count(3); n > 0 && d.err == nil; n-- {
-		if command := d.part(kindPutPackage, kindPutPackageForced, kindPutDeployment, kindPutDeploymentKept); command != nil {
+		if command := d.part(kindPutPackage, kindPutPackageForced, kindPutVersion, kindPutDeployment, kindPutDeploymentKept); command != nil {
 			c.Commands = append(c.Commands, command)
 		}
 	}

@@ -28,7 +28,7 @@ func (a *applier) recordUnitStatus(c storage.EncodedRecord) (storage.Result, err
 			return deref(rejected), err
 		}
 	}
-	if rejected, err := a.checkClusters(c); rejected != nil || err != nil {
+	if rejected, err := a.checkClusters(c, old); rejected != nil || err != nil {
 		return deref(rejected), err
 	}
 	changed, err := a.writeUnits(c)
@@ -75,8 +75,9 @@ func (a *applier) checkForget(c storage.EncodedRecord, old stored) (*storage.Res
 
 // checkClusters enforces that new units are recorded only in registered clusters. An intent may
 // arrive just after its cluster was deleted, and could then be neither carried out nor removed.
+// Likewise it may arrive just after its cluster was protected.
 // Existing records may always be updated and removed.
-func (a *applier) checkClusters(c storage.EncodedRecord) (*storage.Result, error) {
+func (a *applier) checkClusters(c storage.EncodedRecord, deployment stored) (*storage.Result, error) {
 	for _, unit := range c.Put {
 		recorded, err := a.tx.Get(storage.UnitKey(c.Deployment, unit.Cluster, unit.Unit))
 		if err != nil {
@@ -91,6 +92,10 @@ func (a *applier) checkClusters(c storage.EncodedRecord) (*storage.Result, error
 		}
 		if cluster == nil {
 			return a.rejection(model.CodeConflict, "cluster %q is not registered: unit %q of deployment %q must be planned again",
+				unit.Cluster, unit.Unit, c.Deployment), nil
+		}
+		if storage.ClusterGuards(cluster).Protected && !storage.DeploymentGuards(deployment.user).Protected {
+			return a.rejection(model.CodeConflict, "cluster %q is protected: unit %q of deployment %q must be planned again",
 				unit.Cluster, unit.Unit, c.Deployment), nil
 		}
 	}

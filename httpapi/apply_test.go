@@ -64,7 +64,7 @@ func TestApply(t *testing.T) {
 	a := startPlanning(t)
 	a.must(a.do(call{"POST", deps, deploymentJSON("other", "shop", "edge-3"), nil}), 200)
 	before := a.dump()
-	first := a.must(a.applyText("?dry_run=true", changeOfShop), 200)
+	first := a.must(a.applyText("?dry_run=true&allow=followers:shop", changeOfShop), 200)
 	dry := decode[applied](t, first.body)
 	if diff := cmp.Diff(before, a.dump()); diff != "" {
 		t.Fatalf("the dry run changed the store (-before +after):\n%s", diff)
@@ -83,7 +83,8 @@ func TestApply(t *testing.T) {
 	if len(shop.Others) != 1 || shop.Others[0].ID != "other" || shop.Rolls != 3 {
 		t.Errorf("the package rolls %d deployments, others are %+v", shop.Rolls, shop.Others)
 	}
-	done := decode[applied](t, a.must(a.applyText("", changeOfShop, "If-Match: "+first.header.Get("ETag")), 200).body)
+	a.must(a.applyText("", changeOfShop), 409)
+	done := decode[applied](t, a.must(a.applyText("?allow=followers:shop", changeOfShop, "If-Match: "+first.header.Get("ETag")), 200).body)
 	if diff := cmp.Diff(dry.words(), done.words()); diff != "" || !done.Stored {
 		t.Errorf("stored: %t; things (-foretold +done):\n%s", done.Stored, diff)
 	}

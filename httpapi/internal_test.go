@@ -32,7 +32,7 @@ type openAPIDocument struct {
 }
 
 // verbs end the paths of actions that take no body.
-var verbs = []string{"undo", "backups", "restores", "cancel", "dismiss", "test", "cordon", "uncordon", "drain", "pause", "resume", "restart", "prepare-restart", "restart-functions", "export", "lose-objects", "lift-windows", "leave", "remove", "run", "compact", "rotate"}
+var verbs = []string{"undo", "backups", "restores", "cancel", "dismiss", "test", "cordon", "uncordon", "protect", "unprotect", "drain", "pause", "resume", "restart", "prepare-restart", "restart-functions", "export", "lose-objects", "lift-windows", "leave", "remove", "run", "compact", "rotate"}
 
 // TestOpenAPIMatchesRoutes: the description and the route table name the same
 // operations.

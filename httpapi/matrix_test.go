@@ -34,7 +34,7 @@ const public model.Role = "public"
 var leastRoles = map[model.Role][]string{
 	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact", "openTunnel"},
 	model.RoleViewer: {
-		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
+		"listPackages", "getPackage", "listVersions", "getVersion", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
 		"listDeploymentEvents", "listUnits", "listObjectBackups", "listObjectRestores", "listPublications", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
@@ -43,14 +43,14 @@ var leastRoles = map[model.Role][]string{
 	model.RolePublisher: {"publishObjects", "undoPublication"},
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
-		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
+		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "promote", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
 		"prepareRestart", "restoreObjects", "cancelObjectRestore", "dismissLoss", "removePublication",
 		"getFromGateway", "postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},
 	model.RoleOperator: {
-		"liftWindows", "createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "joinCluster", "revokeAgent", "upgradeAgent", "leaveControlPlane",
+		"liftWindows", "createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "protectCluster", "unprotectCluster", "drainCluster", "joinCluster", "revokeAgent", "upgradeAgent", "leaveControlPlane",
 		"removeMember", "transferLeader", "compactNode", "setLogLevel", "pruneModules", "joinControlPlane", "listSnapshots", "runSnapshot", "testWebhook",
 	},
 	model.RoleAdmin: {

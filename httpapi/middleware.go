@@ -15,6 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/compress"
 	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
@@ -45,6 +46,9 @@ func (s *Server) handle(rq web.Request, r *web.ServedRoute) {
 		err = s.auth.Permit(rq, r)
 	}
 	if err == nil {
+		err = auth.AuthorizeProtected(rq, r)
+	}
+	if err == nil {
 		rq.Usage, err = s.auth.Throttle(rq, r)
 	}
 	if err != nil {
@@ -54,7 +58,7 @@ func (s *Server) handle(rq web.Request, r *web.ServedRoute) {
 	} else {
 		rq.Route = r
 		s.run(rq, r.Name, r.Handle)
-		web.CompressResponse(ctx)
+		compress.Response(ctx)
 	}
 	if s.node.Audit != nil {
 		auth.Audit(rq, r)

@@ -337,6 +337,101 @@ paths:
           $ref: '#/components/responses/E404'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/packages/{name}/versions:
+    get:
+      operationId: listVersions
+      tags: [packages]
+      summary: "List the versions of a package"
+      description: >-
+        Returns the kept versions, the newest first, and says where each is pinned and where it runs. Kept are the versions
+        that a deployment or one of its revisions names, and the 20 newest others.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: The versions.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: '#/components/schemas/VersionStatus'
+        '404':
+          $ref: '#/components/responses/E404'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/packages/{name}/versions/{version}:
+    get:
+      operationId: getVersion
+      tags: [packages]
+      summary: "Get a version of a package"
+      description: Returns the package as it was stored under this version. Its classes, functions and dependencies never change.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/packageVersion'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: The version.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Package'
+        '404':
+          $ref: '#/components/responses/E404'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/packages/{name}/promote:
+    post:
+      operationId: promote
+      tags: [packages]
+      summary: "Promote a version"
+      description: >-
+        Pins deployments of the package to a version in one write, like `oprc-pm promote`. That also ends their rollbacks.
+        With `from`, the version is the one that has passed in the sources, and the answer is 409 with the reason `NotPassed`
+        if none has. The answer is 409 with the reason `Mistake` if a target has rolled that content back, if a source or a
+        target has code of its own, or if a dependent rules the version out. A protected target needs the releaser role.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/allow'
+        - $ref: '#/components/parameters/dryRun'
+        - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/idempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/Promotion'
+          application/yaml:
+            schema:
+              $ref: '#/components/schemas/Promotion'
+      responses:
+        '200':
+          description: The targets are pinned. For a dry run, the body shows what would change.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PromotionResult'
+        '400':
+          $ref: '#/components/responses/E400'
+        '403':
+          $ref: '#/components/responses/E403'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '503':
+          $ref: '#/components/responses/E503'
+        '504':
+          $ref: '#/components/responses/E504'
+        '507':
+          $ref: '#/components/responses/E507'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments:
     get:
       operationId: listDeployments
@@ -2088,7 +2183,7 @@ paths:
       operationId: putCluster
       tags: [clusters]
       summary: "Add or replace a cluster"
-      description: If the cluster is managed by the nodes' configuration, only `cordoned`, `draining` and `window` can be changed.
+      description: If the cluster is managed by the nodes' configuration, only `cordoned`, `draining`, `protected` and `window` can be changed.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/strict'
@@ -2246,6 +2341,72 @@ paths:
           $ref: '#/components/responses/E507'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/clusters/{name}/protect:
+    post:
+      operationId: protectCluster
+      tags: [clusters]
+      summary: "Protect a cluster"
+      description: Only protected deployments are placed in a protected cluster. The answer is 409 while other deployments have units there.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/idempotencyKey'
+      responses:
+        '200':
+          description: The cluster is protected.
+          headers:
+            ETag:
+              $ref: '#/components/headers/ETag'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Outcome'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
+        '503':
+          $ref: '#/components/responses/E503'
+        '504':
+          $ref: '#/components/responses/E504'
+        '507':
+          $ref: '#/components/responses/E507'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/clusters/{name}/unprotect:
+    post:
+      operationId: unprotectCluster
+      tags: [clusters]
+      summary: "End the protection of a cluster"
+      description: Any deployment may be placed in the cluster again.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/idempotencyKey'
+      responses:
+        '200':
+          description: The cluster is not protected.
+          headers:
+            ETag:
+              $ref: '#/components/headers/ETag'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Outcome'
+        '404':
+          $ref: '#/components/responses/E404'
+        '412':
+          $ref: '#/components/responses/E412'
+        '503':
+          $ref: '#/components/responses/E503'
+        '504':
+          $ref: '#/components/responses/E504'
+        '507':
+          $ref: '#/components/responses/E507'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/clusters/{name}/drain:
     post:
       operationId: drainCluster
@@ -2302,6 +2463,7 @@ paths:
                 labels: {type: object, additionalProperties: {type: string}, description: "Labels to add to the cluster."}
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
+                protected: {type: boolean, description: "Protects the cluster. Without it, the cluster stays as it is, and a new one is protected if all other clusters of one of its environments are."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
                 restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given."}
                 kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
@@ -2738,6 +2900,7 @@ paths:
         the documents has changed since the dry run.
       parameters:
         - $ref: '#/components/parameters/dryRunApply'
+        - $ref: '#/components/parameters/asVersion'
         - $ref: '#/components/parameters/forcePackage'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
@@ -4287,6 +4450,19 @@ components:
       description: "The ID of the grant or token."
       required: true
       schema: {type: string}
+    packageVersion:
+      in: path
+      name: version
+      description: "The exact name of the version."
+      required: true
+      schema:
+        type: string
+    asVersion:
+      in: query
+      name: version
+      description: "Stores the packages of the manifest as this version, and pins its deployments to it. No other deployment changes. The answer is 409 with the reason `VersionExists` if the version has other content."
+      schema:
+        type: string
     name:
       in: path
       name: name
@@ -4928,7 +5104,10 @@ components:
             request names a cluster that does not exist. `HasDeployments`: the package can be deleted only with `cascade`.
             `NamedAsTarget`: deployments name the cluster in `target_envs`. `ChooseCluster`: the request needs the parameter
             `cluster`, or another value of it. `Mistake`: the request is valid, but almost certainly does not do what its
-            author wants; the parameter `allow` overrides that. A later release may add reasons.
+            author wants; the parameter `allow` overrides that. `VersionExists`: the version has, or had, other content.
+            `NotPassed`: the sources of a promotion are no evidence that the version works. `Protected`: the request needs the
+            releaser role. `UnprotectedUnits`: deployments that are not protected have units in the cluster. A later release may
+            add reasons.
         subjects: {type: array, items: {type: string}, description: "If `reason` is `NamedAsTarget`, the first of the deployments that name the cluster. If it is `Mistake`, the values of the parameter `allow` that override the refusal."}
         problems:
           type: array
@@ -4950,7 +5129,7 @@ components:
       required: [id, status, message]
       properties:
         id: {type: string, description: "The name or key of the resource."}
-        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed`, `approved`, `lifted` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
+        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `protected`, `unprotected`, `paused`, `resumed`, `approved`, `lifted` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
         message: {type: string}
         generation: {type: integer}
         condition: {type: string}
@@ -5001,6 +5180,8 @@ components:
           items: {type: string}
         revision: {type: integer, description: "The revision that is running or being rolled out. Absent if there is none yet."}
         group: {type: string, description: "The deployment's `rollout.group`. The members of a group share their revisions and their rollout."}
+        package_version: {type: string, description: "The version that the deployment is pinned to. Absent if it has none."}
+        protected: {type: boolean}
         pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the class and the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
         rolled_back: {$ref: "#/components/schemas/AutomaticRollback"}
         stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
@@ -5261,7 +5442,7 @@ components:
         version:
           type: string
           nullable: true
-          description: 'Has no effect. It is stored and shown to users, and can be any line of text, such as `"1.4"`.'
+          description: 'The version of this content, such as `1.4.0`. A plain write may change the content and keep the version. `apply --version` sets it, and also stores the content as an immutable version that deployments can pin. Constraints compare it for the deployments that follow the package.'
           x-change: nothing
         metadata:
           type: object
@@ -5290,12 +5471,12 @@ components:
               description: 'Has no effect. It is stored as you write it, and must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The control plane records its own time in the package''s top-level `updated_at`.'
         dependencies:
           type: array
-          description: 'The names of other packages that must already exist. Dependencies must not form a cycle. Deleting a package is refused while another package depends on it. A dependency does not import anything: a class can bind only the functions of its own package.'
+          description: 'Other packages that must already exist, each as `NAME` or as `NAME@RANGE`, such as `codec@^1.2`. With a range, each cluster gets this package only once the deployments of the dependency there run a version that fits. Dependencies must not form a cycle. Deleting a package is refused while another package, or one of its kept versions, depends on it. A dependency does not import anything: a class can bind only the functions of its own package.'
           x-change: nothing
           items: {type: string}
         disabled:
           type: boolean
-          description: 'If true, the package''s deployments are frozen: no unit is created, changed or moved, and they report `PackageDisabled`. Units that already run keep running. Changes that you make in the meantime take effect when you enable the package again.'
+          description: 'If true, the package''s deployments are frozen: no unit is created, changed or moved, and they report `PackageDisabled`. Units that already run keep running. Changes that you make in the meantime take effect when you enable the package again. While the package has a protected deployment, a write that omits the field keeps it, and a change needs the releaser role.'
           x-change: nothing
         classes:
           type: array
@@ -5891,6 +6072,9 @@ components:
             trace_parent:
               type: string
               description: 'The W3C trace context of the request, if one was recorded.'
+            promotion:
+              type: string
+              description: 'Set if the request was a promotion. It is for people, as in `promoted from staging`.'
         observed_generation:
           type: integer
           readOnly: true
@@ -5969,6 +6153,16 @@ components:
           type: string
           description: 'The `key` of the class to run. The full name, `PACKAGE.CLASS`, must have at most 63 characters. If you change the class, the deployment starts without the old objects, even on a volume.'
           x-change: grid
+        package_version:
+          type: string
+          description: 'Pins the deployment to a version of its package, such as `1.4.0`: it uses the class and the functions of that version, whatever the package says later. A write that omits the field keeps the stored pin, and `latest` removes it. A pinned deployment can have no `functions` of its own; use `env_overrides`. All members of a group have the same pin.'
+          x-default: 'the stored pin; a new deployment follows its package'
+          x-change: functions
+        protected:
+          type: boolean
+          description: 'If true, the deployment may run in protected clusters, and only the role releaser may change it, roll it back, delete it, or use its objects. It must be pinned. A write that omits the field keeps the stored value. All members of a group are protected, or none is.'
+          x-default: 'the stored value; false for a new deployment'
+          x-change: placement
         target_envs:
           type: array
           description: 'The clusters or environments to run in, such as `[edge-1, production]`; an unknown name is stored with a warning. The deployment runs in each named cluster, and in as many clusters of each named environment as `placement.clusters` or `nfr_requirements.availability` requires. Objects move to a new cluster only with the shard type `mst`, and never from a volume. A change that would lose objects waits for permission.'
@@ -6115,7 +6309,7 @@ components:
               description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
             cause:
               type: string
-              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess`, `GoodRevisionUnplanned`, or `Group` if the members of a group differ in their policies, or only some are pinned. With `Waiting`: `Unverified`, `SecretsNeedAccess`, `Restore`, `Modules`, `Backup`, `BackupFailed`, `Unprepared`, `Window`, `Frozen` if all clusters are frozen, or `Offline` for clusters that have a window. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `Preparing` or `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess`, `GoodRevisionUnplanned`, or `Group` if the members of a group differ in their policies, or only some are pinned. With `Waiting`: `Unverified`, `SecretsNeedAccess`, `Restore`, `Dependency`, `Modules`, `Backup`, `BackupFailed`, `Unprepared`, `Window`, `Frozen` if all clusters are frozen, or `Offline` for clusters that have a window. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `Preparing` or `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
             group:
               type: string
               description: 'The name of the group, if the rollout is that of one. All its members have the same status, except `generation`.'
@@ -6668,6 +6862,58 @@ components:
         canary: {type: boolean, description: "True if the clusters are canaries. The waves without this mark then wait for an approval."}
         at: {type: string, format: date-time, description: "When the wave is expected to begin. Present only if some cluster has a window."}
         offline: {type: boolean, description: "True if this last entry is no wave: its clusters are offline, and change after they return."}
+    Promotion:
+      type: object
+      required: [to]
+      description: Each name is the key of a deployment, a group, an environment or a cluster. An environment or a cluster selects the package's deployments that are placed there, and a group is taken whole.
+      properties:
+        from: {type: array, items: {type: string}, description: "The deployments in which the version must have passed. Without them, `version` is pinned untested."}
+        to: {type: array, items: {type: string}, description: "The deployments to pin."}
+        version: {type: string, description: "The version to pin, or `latest` to remove the pins. With `from`, the sources must run it."}
+    PromotionResult:
+      type: object
+      required: [package, version, stored, deployments]
+      properties:
+        package: {type: string}
+        version: {type: string, description: "The new pin, or `latest`."}
+        stored: {type: boolean, description: "False for a dry run."}
+        warnings: {type: array, items: {type: string}}
+        deployments:
+          type: array
+          items:
+            type: object
+            required: [key, previous_version, changed, generation, plan]
+            properties:
+              key: {type: string}
+              previous_version: {type: string, description: "The pin before the promotion, or `latest`."}
+              changed: {type: boolean}
+              generation: {type: integer}
+              ends_rollback: {type: integer, description: "The revision to which the deployment had been rolled back."}
+              restored_fields: {type: array, items: {type: string}, description: "The fields that keep the values of that revision."}
+              plan:
+                $ref: '#/components/schemas/Plan'
+    VersionStatus:
+      type: object
+      required: [version, digest, created_at, latest, pinned_by, rolled_back_in, runs_in]
+      properties:
+        version: {type: string}
+        digest: {type: string, description: "The SHA-256 of the version's classes, functions and dependencies."}
+        created_at: {type: string, format: date-time}
+        by: {type: string, description: "The principal who stored it."}
+        by_name: {type: string}
+        latest: {type: boolean, description: "True if the package has this version and its content."}
+        pinned_by: {type: array, items: {type: string}, description: "The keys of the deployments that pin it."}
+        rolled_back_in: {type: array, items: {type: string}, description: "The keys of the deployments that have rolled it back."}
+        runs_in:
+          type: array
+          items:
+            type: object
+            required: [environment, clusters, total, offline]
+            properties:
+              environment: {type: string, description: "The environment, or the name of a cluster that has none."}
+              clusters: {type: integer, description: "How many of its clusters run the version."}
+              total: {type: integer, description: "How many of its clusters have units of the package."}
+              offline: {type: integer, description: "How many of those that run the version are offline, so that only their last report is known."}
     Rollback:
       type: object
       properties:
@@ -6711,6 +6957,10 @@ components:
             cluster: {type: string, description: "A cluster in which the rollout failed. Absent if unknown."}
             by: {type: string, description: "The principal that undid the revision. Absent if unknown, or if nobody did."}
             by_name: {type: string, description: "The display name of that principal at the time."}
+        promotion: {type: string, description: "Set if a promotion made the revision, or last changed its pin. It is for people."}
+        package_version: {type: string, description: "The newest version of the package that had this content. Absent until the control plane uses versions."}
+        dependencies: {type: array, items: {type: string}, description: "The dependencies of that version."}
+        repinned: {type: boolean, description: "True if the pin has changed since the revision began, without a change of its content."}
         lifts_windows: {type: boolean, description: "True while the revision changes clusters outside their windows, by `rollout resume --now`."}
         overrides: {type: boolean, description: "True if a resume began the revision while the clusters differed from the documents. Its failure is not rolled back."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
@@ -6954,7 +7204,7 @@ components:
             type: object
             required: [kind, name, outcome, diff]
             properties:
-              kind: {type: string, enum: [cluster, package, deployment, runtime-state]}
+              kind: {type: string, enum: [cluster, package, version, deployment, runtime-state]}
               name: {type: string}
               outcome: {type: string, enum: [created, updated, unchanged]}
               line: {type: integer, description: "The line of the manifest at which the resource is defined."}
@@ -7267,6 +7517,8 @@ components:
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         unchecked: {type: boolean, description: "True if the unit has caught up with the good revision, and has yet to pass its check."}
+        package_version: {type: string, description: "The newest version of the package that had the unit's content. Absent until the control plane uses versions."}
+        unmet_constraint: {type: string, description: "Says which dependency runs in the cluster with a version that the unit's own rules out."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         trouble: {type: string, description: "Why the deployment does not work in this cluster. It lasts until a unit runs there again."}
         excuse: {type: string, description: "How the site was sick before its change. A failure there then does not count against the revision."}
@@ -7394,6 +7646,7 @@ components:
           properties:
             opens: {type: string, format: date-time, description: "Absent if the window is open."}
             closes: {type: string, format: date-time, description: "Absent if the window never closes."}
+        protected: {type: boolean, description: "True if only protected deployments are placed in the cluster."}
         cordoned: {type: boolean, description: "True if nothing new is placed in the cluster."}
         draining: {type: boolean, description: "True if the cluster's units are being moved to other clusters."}
         managed_by: {type: string, enum: [config, api], description: "Whether the cluster comes from the nodes' configuration or was added through the API."}
@@ -7465,6 +7718,11 @@ components:
           description: 'The largest number of units in the cluster, from 1 to 1,000,000. A full cluster gets no new deployments, not even those that name it. Lowering the number does not remove existing units.'
           x-default: 'the limit that the CRM reports, otherwise no limit'
           x-change: nothing
+        protected:
+          type: boolean
+          description: 'If true, only deployments with `protected: true` are placed in the cluster. Protecting is refused while other deployments have units there. A write that omits the field keeps the stored value.'
+          x-default: 'the stored value; a new cluster is protected if all other clusters of one of its environments are'
+          x-change: placement
         cordoned:
           type: boolean
           description: 'If true, the cluster gets no new deployments, and those that it has stay. `oprc-pm cordon` and `oprc-pm uncordon` set this field. `oprc-pm apply` never ends a cordon, even if the file says `false`.'
@@ -7697,7 +7955,7 @@ components:
         id: {type: string}
         principal: {type: string, description: "The principal that has the role, as `token:ID` or `ISSUER:SUBJECT`. Absent if `group` is set."}
         group: {type: string, description: "The group that has the role, as `ISSUER:GROUP`. Absent if `principal` is set."}
-        role: {type: string, enum: [viewer, publisher, developer, operator, admin]}
+        role: {type: string, enum: [viewer, publisher, developer, releaser, operator, admin]}
         project: {type: string, description: "The project in which the role applies. `*` means all projects."}
         managed_by: {type: string, description: "Set to `config` if the grant comes from the file named by the setting `auth.grants_file`."}
         created_at: {type: string, format: date-time}
@@ -7839,7 +8097,7 @@ components:
       properties:
         principal: {type: string, description: "The principal that gets the role, as `token:ID` or `ISSUER:SUBJECT`. Set either `principal` or `group`."}
         group: {type: string, description: "The group that gets the role, as `ISSUER:GROUP`."}
-        role: {type: string, enum: [viewer, publisher, developer, operator, admin]}
+        role: {type: string, enum: [viewer, publisher, developer, releaser, operator, admin]}
         project: {type: string, description: "The project in which the role applies, or `*` for all projects. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project. The role `operator` cannot be limited to one project."}
     WebhookStatus:
       type: object
@@ -7904,7 +8162,7 @@ components:
       type: object
       properties:
         name: {type: string, description: "A display name of at most 128 bytes."}
-        role: {type: string, enum: [viewer, publisher, developer, operator, admin], description: "The role to grant to the token. If absent, the token gets no role."}
+        role: {type: string, enum: [viewer, publisher, developer, releaser, operator, admin], description: "The role to grant to the token. If absent, the token gets no role."}
         ttl: {type: string, description: "How long the token is valid, such as `720h`. Defaults to 90 days."}
         first: {type: boolean, description: "If true, create the token only if no permissions have been set up yet."}
         project: {type: string, description: "The project in which the role applies. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project."}

@@ -11,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/fleet"
 	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/promotion"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 )
@@ -45,16 +46,19 @@ func (s *Server) routes() []route {
 // documentRoutes returns the routes that read, write and watch the documents that users declare.
 func (s *Server) documentRoutes() []route {
 	return []route{
-		{get, "/api/v1/packages", "listPackages", documents.ListPackages, access.Packages, access.Read, access.ScopeMany, web.ForTenants},
+		{get, "/api/v1/packages", "listPackages", catalogue.ListPackages, access.Packages, access.Read, access.ScopeMany, web.ForTenants},
 		{post, "/api/v1/packages", "createPackage", documents.CreatePackage, access.Packages, access.Write, access.ScopeMany, web.ForTenants | web.TakesDryRun},
-		{get, "/api/v1/packages/{name}", "getPackage", by("name", documents.GetPackage), access.Packages, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
+		{get, "/api/v1/packages/{name}", "getPackage", by("name", catalogue.GetPackage), access.Packages, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
 		{post, "/api/v1/packages/{name}", "updatePackage", by("name", documents.UpdatePackage), access.Packages, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 		{put, "/api/v1/packages/{name}", "putPackage", by("name", documents.PutPackage), access.Packages, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 		{del, "/api/v1/packages/{name}", "deletePackage", by("name", documents.DeletePackage), access.Packages, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 
-		{get, "/api/v1/deployments", "listDeployments", documents.ListDeployments, access.Deployments, access.Read, access.ScopeMany, web.ForTenants},
+		{get, "/api/v1/packages/{name}/versions", "listVersions", by("name", catalogue.ListVersions), access.Packages, access.Read, access.ScopeOne, web.ForTenants},
+		{get, "/api/v1/packages/{name}/versions/{version}", "getVersion", by("name", catalogue.GetVersion), access.Packages, access.Read, access.ScopeOne, web.ForTenants},
+		{post, "/api/v1/packages/{name}/promote", "promote", by("name", promotion.Promote), access.Deployments, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/deployments", "listDeployments", catalogue.ListDeployments, access.Deployments, access.Read, access.ScopeMany, web.ForTenants},
 		{post, "/api/v1/deployments", "postDeployment", documents.PostDeployment, access.Deployments, access.Write, access.ScopeMany, web.ForTenants | web.TakesDryRun},
-		{get, "/api/v1/deployments/{key}", "getDeployment", by("key", s.documents.GetDeployment), access.Deployments, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
+		{get, "/api/v1/deployments/{key}", "getDeployment", by("key", catalogue.GetDeployment(s.classes.AnswerMethods)), access.Deployments, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
 		{put, "/api/v1/deployments/{key}", "putDeployment", by("key", documents.PutDeployment), access.Deployments, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 		{del, "/api/v1/deployments/{key}", "deleteDeployment", by("key", documents.DeleteDeployment), access.Deployments, access.Write, access.ScopeOne, web.ForTenants | web.TakesDryRun},
 		{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", by("key", documents.GetDeploymentPlan), access.Deployments, access.Read, access.ScopeOne, web.ForTenants},
@@ -62,8 +66,8 @@ func (s *Server) documentRoutes() []route {
 		{get, "/api/v1/classes", "listClasses", catalogue.ListClasses, access.Packages, access.Read, access.ScopeMany, web.ForTenants},
 		{get, "/api/v1/functions", "listFunctions", catalogue.ListFunctions, access.Packages, access.Read, access.ScopeMany, web.ForTenants},
 
-		{get, "/api/v1/runtime-states", "listRuntimeStates", documents.ListRuntimeStates, access.RuntimeStates, access.Read, access.ScopeMany, web.ForTenants},
-		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", by("key", documents.GetRuntimeState), access.RuntimeStates, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
+		{get, "/api/v1/runtime-states", "listRuntimeStates", catalogue.ListRuntimeStates, access.RuntimeStates, access.Read, access.ScopeMany, web.ForTenants},
+		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", by("key", catalogue.GetRuntimeState), access.RuntimeStates, access.Read, access.ScopeOne, web.ForTenants | web.SingleRead},
 		{put, "/api/v1/runtime-states/{key}", "putRuntimeState", by("key", documents.PutRuntimeState), access.RuntimeStates, access.Write, access.ScopeOne, web.ForTenants},
 
 		{post, "/api/v1/apply", "apply", documents.Apply, access.Packages, access.Write, access.ScopeMany, web.ForTenants | web.TakesDryRun},
@@ -117,6 +121,8 @@ func fleetRoutes() []route {
 		{del, "/api/v1/clusters/{name}", "deleteCluster", by("name", fleet.DeleteCluster), access.Clusters, access.Write, access.ScopeOne, web.TakesDryRun},
 		{post, "/api/v1/clusters/{name}/cordon", "cordonCluster", fleet.CordonCluster, access.Clusters, access.Write, access.ScopeOne, 0},
 		{post, "/api/v1/clusters/{name}/uncordon", "uncordonCluster", fleet.UncordonCluster, access.Clusters, access.Write, access.ScopeOne, 0},
+		{post, "/api/v1/clusters/{name}/protect", "protectCluster", fleet.ProtectCluster, access.Clusters, access.Write, access.ScopeOne, 0},
+		{post, "/api/v1/clusters/{name}/unprotect", "unprotectCluster", fleet.UnprotectCluster, access.Clusters, access.Write, access.ScopeOne, 0},
 		{post, "/api/v1/clusters/{name}/drain", "drainCluster", fleet.DrainCluster, access.Clusters, access.Write, access.ScopeOne, web.TakesDryRun},
 		{post, "/api/v1/clusters/{name}/agent", "joinCluster", by("name", fleet.JoinCluster), access.Clusters, access.Write, access.ScopeOne, web.TakesDryRun},
 		{del, "/api/v1/clusters/{name}/agent", "revokeAgent", by("name", fleet.RevokeAgent), access.Clusters, access.Write, access.ScopeOne, 0},

@@ -64,7 +64,7 @@ func New(cfg Config, deps Deps) *Server {
 		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
 	s.classes = classes.NewHandlers(cfg, s.node.Grids)
-	s.documents = &documents.Handlers{AnswerMethods: s.classes.AnswerMethods}
+	s.documents = new(documents.Handlers)
 	if hasPages(cfg.StaticDir) {
 		s.node.StaticDir = cfg.StaticDir
 	} else if cfg.StaticDir != "" {

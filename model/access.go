@@ -21,12 +21,14 @@ const (
 	RoleViewer    Role = "viewer"
 	RolePublisher Role = "publisher"
 	RoleDeveloper Role = "developer"
-	RoleOperator  Role = "operator"
-	RoleAdmin     Role = "admin"
+	// RoleReleaser is a developer who may also change protected deployments.
+	RoleReleaser Role = "releaser"
+	RoleOperator Role = "operator"
+	RoleAdmin    Role = "admin"
 )
 
 // Roles lists all roles, from the least to the most privileged.
-var Roles = []Role{RoleViewer, RolePublisher, RoleDeveloper, RoleOperator, RoleAdmin}
+var Roles = []Role{RoleViewer, RolePublisher, RoleDeveloper, RoleReleaser, RoleOperator, RoleAdmin}
 
 // AllProjects is the project of a grant that applies to all projects.
 const AllProjects = "*"
@@ -88,7 +90,7 @@ func (g Grant) Validate() []Problem {
 	case !ValidProject(g.Project):
 		add("project", "%.80q must be * or the name of a project", g.Project)
 	case g.Role == RoleOperator:
-		add("role", "%s holds for all projects only; in one there are %s, %s, %s and %s", g.Role, RoleViewer, RolePublisher, RoleDeveloper, RoleAdmin)
+		add("role", "%s holds for all projects only; in one there are %s, %s, %s, %s and %s", g.Role, RoleViewer, RolePublisher, RoleDeveloper, RoleReleaser, RoleAdmin)
 	}
 	return problems
 }
@@ -139,6 +141,10 @@ type AccessToken struct {
 
 // HeaderTokenWarning is the header of a response that says that the caller's token is in its last two weeks.
 const HeaderTokenWarning = "X-Oprc-Token-Warning" //nolint:gosec // it is no credential
+
+// HeaderNoReleases is the header with which a request gives up the right to change protected deployments and clusters.
+// A program that writes for others, such as the GitOps controller, sends it for those who are no releasers.
+const HeaderNoReleases = "X-Oprc-No-Releases"
 
 // TokenSecret identifies a token by its hash.
 type TokenSecret struct {

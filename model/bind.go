@@ -215,6 +215,9 @@ type field struct {
 	// required means that the member must be present. It is set only if the zero value is legal;
 	// validation finds other missing members.
 	required bool
+	// notNull means that an optional switch must be true or false if it is present. A template that has lost its value
+	// leaves a null, and that must not pass for an omitted member.
+	notNull bool
 	// ignored means that the member is known but skipped, because the store writes it.
 	ignored bool
 }
@@ -263,10 +266,13 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *decode.No
 			n.Items[i].Forget()
 		default:
 			seen |= 1 << at
-			if f := fields[at]; !f.ignored {
-				f.bind(b, &n.Items[i], v.Field(f.index))
-			} else {
+			switch f := fields[at]; {
+			case f.ignored:
 				n.Items[i].Forget()
+			case f.notNull && n.Items[i].Kind == decode.Null:
+				b.report("must be true or false, got null")
+			default:
+				f.bind(b, &n.Items[i], v.Field(f.index))
 			}
 		}
 		b.leave()
@@ -311,6 +317,7 @@ func fieldsOf(t reflect.Type) []field {
 			index:    i,
 			bind:     binderOf(f.Type),
 			required: f.Tag.Get("bind") == "required",
+			notNull:  f.Tag.Get("bind") == "notnull",
 		})
 	}
 	for _, name := range platformFields[t] {

@@ -14,6 +14,9 @@ import (
 type Cluster struct {
 	Meta
 	Name string `json:"name"`
+	// Protected admits only protected deployments. A write that omits it keeps the stored value. It must follow Name; see
+	// storage.Guards.
+	Protected *bool `json:"protected,omitempty" bind:"notnull"`
 	// BaseURL is the CRM's address, http:// or https://. Input may also call it url.
 	BaseURL  string          `json:"base_url" alias:"url"`
 	Protocol ClusterProtocol `json:"protocol"`

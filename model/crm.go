@@ -96,6 +96,7 @@ type ClusterInfo struct {
 	Environments []string          `json:"environments,omitempty"`
 	Weight       uint32            `json:"weight"`
 	Cordoned     bool              `json:"cordoned,omitempty"`
+	Protected    bool              `json:"protected,omitempty"`
 	Draining     bool              `json:"draining,omitempty"`
 	ManagedBy    ClusterManager    `json:"managed_by,omitempty"`
 	// Window is that of the Cluster. NextWindow is its present or next period, by the clock of the node that answers.

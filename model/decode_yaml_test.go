@@ -40,7 +40,7 @@ func TestDecodeYAMLLeniency(t *testing.T) {
 		{"metadata_bare", "metadata:", func(p model.Package) any { return p.Metadata.Tags }, []string{}},
 		{"tags_plain", "metadata: {tags: [1, true, '~', a]}", func(p model.Package) any { return p.Metadata.Tags }, []string{"1", "true", "~", "a"}},
 		{"enum_plain", "functions: [{key: f, function_type: WASM}]", func(p model.Package) any { return p.Functions[0].FunctionType }, model.FunctionWASM},
-		{"bool", "disabled: True", func(p model.Package) any { return p.Disabled }, true},
+		{"bool", "disabled: True", func(p model.Package) any { return p.IsDisabled() }, true},
 		{"port_hex", "functions: [{key: f, provision_config: {port: 0x50}}]", port, ptr(uint16(80))},
 		{"port_plus", "functions: [{key: f, provision_config: {port: +80}}]", port, ptr(uint16(80))},
 		{"port_null", "functions: [{key: f, provision_config: {port: }}]", port, (*uint16)(nil)},

@@ -8,9 +8,16 @@ import "time"
 type Deployment struct {
 	Meta
 	DeploymentObserved
-	Key             string            `json:"key"`
-	PackageName     string            `json:"package_name"`
-	ClassKey        string            `json:"class_key"`
+	Key         string `json:"key"`
+	PackageName string `json:"package_name"`
+	ClassKey    string `json:"class_key"`
+	// PackageVersion pins the deployment to a version of its package. A write that omits it keeps the stored pin, and
+	// Latest removes that. This field and the next must follow ClassKey; see storage.Guards.
+	PackageVersion string `json:"package_version,omitempty"`
+	// Protected admits the deployment to protected clusters, and reserves it for releasers. A write that omits it keeps
+	// the stored value.
+	Protected *bool `json:"protected,omitempty" bind:"notnull"`
+
 	TargetEnvs      []string          `json:"target_envs,omitempty" alias:"target_clusters"`
 	AvailableEnvs   []string          `json:"available_envs,omitempty" alias:"available_clusters"`
 	NFRRequirements NFRRequirements   `json:"nfr_requirements"`
@@ -79,6 +86,8 @@ type RequestNote struct {
 	// ID is the request's X-Request-Id. TraceParent is its W3C trace context and may be empty.
 	ID          string `json:"id"`
 	TraceParent string `json:"trace_parent,omitempty"`
+	// Promotion is set if the request was a promotion. It is for people, as in "promoted from staging".
+	Promotion string `json:"promotion,omitempty"`
 }
 
 // MadeBy returns the request that created the current generation. Its ID is empty if the request is

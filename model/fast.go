@@ -129,7 +129,7 @@ func makeStructReader(t reflect.Type) readFunc {
 				at, known = byName[name]
 			}
 			switch {
-			case !known || met&(1<<at) != 0:
+			case !known || met&(1<<at) != 0, fields[at].notNull && d.Null():
 				d.Fail()
 			case fields[at].ignored:
 				d.Skip(0)

@@ -39,7 +39,7 @@ func TestFormsOfYAML(t *testing.T) {
 		{"port_exponent", portOf("1e2"), ports, uint16(100)},
 		{"port_quoted", portOf(`"80"`), ports, uint16(80)},
 		{"port_quoted_fraction", portOf(`'80.0'`), ports, uint16(80)},
-		{"disabled_quoted", `disabled: "true"`, func(p model.Package) any { return p.Disabled }, true},
+		{"disabled_quoted", `disabled: "true"`, func(p model.Package) any { return p.IsDisabled() }, true},
 		{"null_name_is_absent", "functions: [{key: f, function_type: null}]", func(p model.Package) any { return p.Functions[0].FunctionType }, model.FunctionCustom},
 	}
 	for _, tt := range tests {

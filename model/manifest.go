@@ -22,6 +22,8 @@ type Manifest struct {
 	Package *Package
 	// Deployments of the document. If a deployment names no package, the document's name is used.
 	Deployments []Deployment
+	// Versions are stored versions of packages. Only exports have them.
+	Versions []Package
 	// Clusters of the document. They must be applied before the deployments that target them.
 	Clusters []Cluster
 	// RuntimeStates of the document.
@@ -84,6 +86,11 @@ type clusterSet struct {
 // runtimeStateSet is a document that holds runtime states.
 type runtimeStateSet struct {
 	RuntimeStates []RuntimeState `json:"runtime_states"`
+}
+
+// versionDocument is a document that holds one version of a package.
+type versionDocument struct {
+	Version Package `json:"stored_version"`
 }
 
 // projectSet is a document that describes projects.
@@ -258,6 +265,8 @@ func decodeManifest(root *decode.Node) (Manifest, []Problem) {
 		return packageManifest(root)
 	case hasAny("clusters"):
 		return clusterSetManifest(root)
+	case hasAny("stored_version"):
+		return versionManifest(root)
 	case hasAny("projects"):
 		return projectManifest(root)
 	case hasAny("runtime_states"):
@@ -337,6 +346,19 @@ func packageManifest(root *decode.Node) (Manifest, []Problem) {
 	m := Manifest{Package: &p, Deployments: p.Deployments}
 	p.Deployments = []Deployment{}
 	return b.manifest(m)
+}
+
+func versionManifest(root *decode.Node) (Manifest, []Problem) {
+	var document versionDocument
+	var b binding
+	b.bindDocument(root, &document, func() problems {
+		var c checker
+		c.enter("stored_version")
+		c.version(&document.Version)
+		return c.problems
+	})
+	m, found := b.manifest(Manifest{Versions: []Package{document.Version}})
+	return m, slices.DeleteFunc(found, func(p Problem) bool { return p.Unrunnable }) // a version can't be corrected
 }
 
 func deploymentSetManifest(root *decode.Node) (Manifest, []Problem) {

@@ -14,9 +14,11 @@ type Package struct {
 	Version      *string         `json:"version"`
 	Metadata     PackageMetadata `json:"metadata"`
 	Dependencies []string        `json:"dependencies"`
-	Disabled     bool            `json:"disabled,omitempty"`
-	Classes      []Class         `json:"classes"`
-	Functions    []Function      `json:"functions"`
+	// Disabled keeps anything new of the package from running. It is stored only if it is true. While the package has a
+	// protected deployment, a write that omits it keeps the stored value.
+	Disabled  *bool      `json:"disabled,omitempty" bind:"notnull"`
+	Classes   []Class    `json:"classes"`
+	Functions []Function `json:"functions"`
 	// Deployments may be embedded in input. A stored package has none, because they are separate
 	// resources.
 	Deployments []Deployment `json:"deployments"`

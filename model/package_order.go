@@ -68,7 +68,7 @@ func (o *packageOrder) visit(start int) (cycle []string) {
 			trail = trail[:len(trail)-1]
 			continue
 		}
-		dependency, known := o.byName[p.Dependencies[top.next]]
+		dependency, known := o.byName[DependencyName(p.Dependencies[top.next])]
 		top.next++
 		switch {
 		case !known || o.states[dependency] == visited:

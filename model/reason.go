@@ -68,6 +68,14 @@ const (
 	ReasonMergeRuns = "MergeRuns"
 	// ReasonChooseCluster: the request needs the parameter cluster, or another value of it.
 	ReasonChooseCluster = "ChooseCluster"
+	// ReasonVersionExists: the version has, or had, other content.
+	ReasonVersionExists = "VersionExists"
+	// ReasonNotPassed: the sources of a promotion are no evidence that the version works.
+	ReasonNotPassed = "NotPassed"
+	// ReasonProtected: the request concerns a protected deployment, and its sender is no releaser.
+	ReasonProtected = "Protected"
+	// ReasonUnprotectedUnits: a cluster can't be protected, because deployments that are not protected have units there.
+	ReasonUnprotectedUnits = "UnprotectedUnits"
 	// ReasonMistake: the request has a Mistake that it does not allow. Error.Subjects lists the reasons that would allow it.
 	ReasonMistake = "Mistake"
 )

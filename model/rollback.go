@@ -49,7 +49,8 @@ func (d *Deployment) MarkReturn(revision uint64) {
 }
 
 // Restore returns the document that a rollback of d to the revision stores. It has the policy of d, but
-// no pause, because a rollback should take effect. It pins the class of the revision.
+// no pause, because a rollback should take effect. It restores the last pin with which the revision was good. If the
+// revision had none, it copies the revision's class and functions instead, and they override the present pin.
 func (r Revision) Restore(d *Deployment) Deployment {
 	if r.Withdrawn { // it has no content, so the document keeps its own
 		back := *d
@@ -58,8 +59,17 @@ func (r Revision) Restore(d *Deployment) Deployment {
 	}
 	back := r.Deployment.WithPolicyOf(d)
 	back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
+	class := r.Class
+	switch {
+	case back.PackageName != d.PackageName: // the versions of a former package are not kept for this deployment
+		back.PackageVersion = ""
+	case back.PackageVersion != "":
+		class, back.Functions = nil, []FunctionDeploymentSpec{}
+	default:
+		back.PackageVersion = d.PackageVersion
+	}
 	back.ChangeRollout(func(rollout *Rollout) {
-		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass, rollout.Withdrawn = false, r.Revision, r.Class, false
+		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass, rollout.Withdrawn = false, r.Revision, class, false
 	})
 	return back
 }
@@ -70,10 +80,11 @@ func (d *Deployment) AllowLoss(plan string) {
 	d.ChangeRollout(func(r *Rollout) { r.LoseObjects = plan })
 }
 
-// WithPolicyOf returns the document with the settings of other that control changes and backups. A
+// WithPolicyOf returns the document with the settings of other that control changes, backups and access. A
 // rollback keeps those.
 func (d Deployment) WithPolicyOf(other *Deployment) Deployment {
 	d.Rollout, d.Failover, d.RollbackOnPartial, d.Backup = other.Rollout, other.Failover, other.RollbackOnPartial, other.Backup
+	d.Protected = other.Protected
 	return d
 }
 

@@ -216,6 +216,8 @@ const (
 	CauseWindow RolloutCause = "Window"
 	// CauseFrozen: the cluster's window is WindowNever.
 	CauseFrozen RolloutCause = "Frozen"
+	// CauseDependency: the cluster does not run a version of a dependency that the constraint allows.
+	CauseDependency RolloutCause = "Dependency"
 	// CauseRestore: a restore of the cluster's objects runs.
 	CauseRestore RolloutCause = "Restore"
 	// CauseBackup: the cluster's objects are being backed up before the change.
@@ -393,6 +395,15 @@ type Revision struct {
 	Changed string `json:"changed,omitempty"`
 	// RequestID is the X-Request-Id of the request that created the revision, if known.
 	RequestID string `json:"request_id,omitempty"`
+	// Promotion is the RequestNote.Promotion of that request, or of a later one that changed only the pin.
+	Promotion string `json:"promotion,omitempty"`
+	// PackageVersion is the newest version of the package that had this content, and Dependencies are those of that
+	// version. They are recorded once the control plane uses versions. Deployment has the last pin with which the
+	// revision was good.
+	PackageVersion string   `json:"package_version,omitempty"`
+	Dependencies   []string `json:"dependencies,omitempty"`
+	// Repinned means that the pin has changed since the revision began, without a change of its content.
+	Repinned bool `json:"repinned,omitempty"`
 	// ChangedBy is the user whose change to the deployment or its package created the revision.
 	ChangedBy
 	// Deployment is the user's document, with the functions as they were

@@ -67,6 +67,8 @@ type JoinRequest struct {
 	Environments []string          `json:"environments,omitempty"`
 	// Window replaces that of the cluster, unless it is empty or the cluster is frozen.
 	Window string `json:"window,omitempty"`
+	// Protected protects the cluster. Without it, the cluster stays as it is, and a new one follows its environments.
+	Protected bool `json:"protected,omitzero"`
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
 	// Restore needs Replace. It recovers the losses of each class on a volume, before the site gets its publications.

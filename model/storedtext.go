@@ -77,7 +77,14 @@ func ResultError(code Code, message string, problems []Problem) *Error {
 		name, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
 		e.Document = kind + "/" + name
 	}
+	isAbout := func(field string) bool { return len(problems) == 1 && problems[0].Path == field }
 	switch {
+	case code == CodeConflict && isAbout("version"):
+		e.Reason = ReasonVersionExists
+	case code == CodeForbidden && isAbout("protected"):
+		e.Reason = ReasonProtected
+	case code == CodeConflict && isAbout("protected"):
+		e.Reason = ReasonUnprotectedUnits
 	case code == CodeNotFound && kind == "cluster" && e.Document != "":
 		e.Reason = ReasonNoSuchCluster
 	case code == CodeConflict && strings.HasSuffix(message, "or cascade"):

@@ -32,6 +32,9 @@ type DeploymentSummary struct {
 	Why         string `json:"why,omitempty"`
 	PackageName string `json:"package_name"`
 	ClassKey    string `json:"class_key"`
+	// PackageVersion is its pin, if it has one.
+	PackageVersion string `json:"package_version,omitempty"`
+	Protected      bool   `json:"protected,omitempty"`
 	// Clusters are the clusters that it is placed in or, if there are none, its targets.
 	Clusters []string `json:"clusters"`
 	// Sites is set if the deployment runs everywhere.
@@ -57,6 +60,7 @@ type DeploymentSummary struct {
 // Summary summarizes the deployment's status.
 func (d *Deployment) Summary() DeploymentSummary {
 	s := DeploymentSummary{
+		PackageVersion: d.Pin(), Protected: d.IsProtected(),
 		Key: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Clusters: d.whereabouts(), ResourceVersion: d.ResourceVersion,
 	}
 	if d.RolloutStatus != nil {

@@ -10,7 +10,7 @@ func (p Package) IndexTerms() (tags, dependencies, classes []string) {
 		classes[i] = p.Classes[i].Key
 	}
 	slices.Sort(classes)
-	return sortedUnique(p.Metadata.Tags), sortedUnique(p.Dependencies), slices.Compact(classes)
+	return sortedUnique(p.Metadata.Tags), sortedUnique(DependencyNames(p.Dependencies)), slices.Compact(classes)
 }
 
 // Environments returns the explicit targets of the deployment, sorted and without duplicates.

@@ -171,6 +171,11 @@ type UnitCall struct {
 
 // UnitRollout is the part of a UnitStatus that says how far the unit is in a rollout.
 type UnitRollout struct {
+	// PackageVersion is the newest version of the package that had the unit's content. It is recorded once the control
+	// plane uses versions.
+	PackageVersion string `json:"package_version,omitempty"`
+	// UnmetConstraint says which dependency runs in this cluster with a version that the unit's own rules out.
+	UnmetConstraint string `json:"unmet_constraint,omitempty"`
 	// InWave: the unit has changed, and its wave has yet to pass its soak and check.
 	InWave bool `json:"in_wave,omitempty"`
 	// Unchecked: the unit has caught up with the good revision, and has yet to run and to pass the check of that revision.

@@ -31,7 +31,8 @@ func (c *checker) deployments(deployments []Deployment, packageName string, clas
 		if d.Key != "" && !keys.add(d.Key) {
 			c.reportAt("key", "%s is used a second time", decode.Quote(d.Key))
 		}
-		if d.PackageName == packageName && classes.lacks(d.ClassKey) && nameProblem(d.ClassKey) == "" {
+		usesThisPackage := d.PackageName == packageName && d.Pin() == ""
+		if usesThisPackage && classes.lacks(d.ClassKey) && nameProblem(d.ClassKey) == "" {
 			c.notDefined("class_key", "class", d.ClassKey, classes)
 		}
 		c.leave()
@@ -42,6 +43,7 @@ func (c *checker) deployment(d *Deployment) {
 	c.name("key", d.Key)
 	c.name("package_name", d.PackageName)
 	c.name("class_key", d.ClassKey)
+	c.pin(d)
 	c.eachOnce("target_envs", d.TargetEnvs, MaxTargetEnvironments, environmentProblem)
 	c.each("available_envs", d.AvailableEnvs, MaxTargetEnvironments, environmentProblem)
 	c.requirements(&d.NFRRequirements)

@@ -47,18 +47,6 @@ func tagProblem(tag string) string {
 	return lineProblem(tag, MaxTagLength)
 }
 
-func (c *checker) dependencies(p *Package) {
-	c.eachOnce("dependencies", p.Dependencies, MaxEntries, func(name string) string {
-		switch {
-		case name == "":
-			return "must not be empty"
-		case name == p.Name:
-			return "must not be the package itself"
-		}
-		return nameProblem(name)
-	})
-}
-
 // functions checks the functions of a package and collects their keys.
 func (c *checker) functions(functions []Function, keys *seen) {
 	if !c.size("functions", len(functions), MaxFunctions) {

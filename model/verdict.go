@@ -37,6 +37,8 @@ const (
 	ReasonDataGridHangs = "DataGridHangs"
 	// ReasonCallsOverlap: a data grid with modules runs without its CPU limit.
 	ReasonCallsOverlap = "CallsOverlap"
+	// ReasonConstraintUnmet: see UnitStatus.UnmetConstraint.
+	ReasonConstraintUnmet = "ConstraintUnmet"
 	// ReasonCheckFails: see UnitStatus.CheckFailure.
 	ReasonCheckFails = "CheckFails"
 )
@@ -172,6 +174,11 @@ var causes = []cause{
 		level: VerdictWarning, reason: ReasonObjectBackupFailed, atCluster: "the backups of DEPLOYMENTS fail",
 		advice: "A backup has failed, or the changes are ten minutes behind. `objects backups KEY --cluster SITE --now` tries again, and says more.",
 		find:   func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
+	},
+	{
+		level: VerdictWarning, reason: ReasonConstraintUnmet, atCluster: "DEPLOYMENTS run beside a dependency that does not fit",
+		advice: "The cluster runs a version of a dependency that the [constraint](versions.md#constraints) rules out, often after a rollback. Promote a version of either package that fits.",
+		find:   func(u *UnitStatus) string { return u.UnmetConstraint },
 	},
 	{
 		level: VerdictWarning, reason: ReasonCallsOverlap,

@@ -13,7 +13,7 @@ import (
 
 // NewPutPackage creates the command that stores p.
 func NewPutPackage(p model.Package, mode PutMode, ifMatch uint64) (PutPackage, error) {
-	document, err := model.EncodePackage(p)
+	document, err := model.EncodePackage(p.WithStoredSwitches())
 	if err != nil {
 		return PutPackage{}, fmt.Errorf("encode package: %w", err)
 	}

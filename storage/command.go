@@ -68,8 +68,8 @@ type PutDeployment struct {
 
 // Together makes several changes atomically. Each command sees the changes of the earlier ones, so
 // packages come first, and then their deployments. The rules apply to the combined result: a class
-// may be removed from a package if its deployments are changed accordingly. Only PutPackage and
-// PutDeployment are allowed, and no document may be changed twice.
+// may be removed from a package if its deployments are changed accordingly. Only PutPackage,
+// PutVersion and PutDeployment are allowed, and no document may be changed twice.
 type Together struct{ Commands []Command }
 
 // MovePackages moves packages to another project, with their deployments and everything that
@@ -338,6 +338,22 @@ type From struct {
 	// Projects, when not empty, is the comma-separated list of projects in which the sender may
 	// make changes. New documents go into the first; if that is "", the sender may create nothing.
 	Projects string
+	// Releases is the comma-separated list of projects in which the sender may change protected deployments, or
+	// model.AllProjects, or NoReleases. If it is empty, only a command without By may change them.
+	Releases string
+	// Promotion is stored as the model.RequestNote.Promotion of each changed deployment.
+	Promotion string
+}
+
+// NoReleases is the From.Releases of a sender who has no name, and must not change protected deployments.
+const NoReleases = "-"
+
+// MayRelease reports whether the sender may change the protected deployments of a project; "" is the default project.
+func (f From) MayRelease(project string) bool {
+	if f.Releases == "" {
+		return f.By.By == ""
+	}
+	return f.Releases == model.AllProjects || InProjects(f.Releases, project)
 }
 
 // Proposal is a request as it is replicated: stamped by its proposer.

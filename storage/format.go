@@ -42,6 +42,9 @@ const (
 	// DefaultsFormat is the format of a state in which a deployment has had the safe model.DeploymentDefaults. A release
 	// that does not know them would plan it in memory and without its CPU limit, and would erase the record.
 	DefaultsFormat = 9
+	// VersionsFormat is the format of a state that has had a version, a constraint or a protection. A release that does not
+	// know them would give each pinned deployment the latest content, and would let a developer change a protected one.
+	VersionsFormat = 10
 )
 
 // EverywhereMark is in the document of a deployment if it has placement.everywhere. Quotes are escaped in users'

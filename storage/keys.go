@@ -8,6 +8,8 @@ import "fmt"
 // terms they join, separated by NUL, and hold a single placeholder byte.
 //
 //	packages/NAME                         document
+//	versions/PACKAGE/VERSION                 document
+//	pruned_versions/PACKAGE/VERSION          text: the digest of a version that is no longer kept
 //	deployments/KEY                       document
 //	units/DEPLOYMENT/CLUSTER/UNIT         JSON of model.UnitStatus
 //	runtime_states/KEY                    document
@@ -19,6 +21,8 @@ import "fmt"
 //	older_events/SLOT/REASON              decimal text: the sequence of such an event; see KeepOlderEvents
 //	index/tag/TAG\0PACKAGE
 //	index/dependant/DEPENDENCY\0PACKAGE
+//	index/dependant_version/DEPENDENCY\0PACKAGE/VERSION
+//	index/pin/PACKAGE/VERSION\0DEPLOYMENT
 //	index/package/PACKAGE\0DEPLOYMENT
 //	index/environment/CLUSTER\0DEPLOYMENT
 //	index/unit/CLUSTER\0DEPLOYMENT/UNIT

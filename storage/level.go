@@ -51,8 +51,9 @@ func RequireLevel(level Level, behind []string) error {
 // CheckLevel refuses a request that a node of the previous release would mishandle, while such a node is a member.
 // allUpgraded returns an error that names those nodes.
 func CheckLevel(req Request, allUpgraded func() error) error {
-	// The leader's own writes, such as a rollback, only repeat what is stored already.
-	if req.LeaderTerm != 0 || !needsCurrentLevel(req.Command) {
+	// The leader's own writes, such as a rollback, only repeat what is stored already. A cluster from its settings is new.
+	_, isCluster := req.Command.(PutCluster)
+	if req.LeaderTerm != 0 && !isCluster || !needsCurrentLevel(req.Command) {
 		return nil
 	}
 	return allUpgraded()
@@ -67,9 +68,13 @@ func needsCurrentLevel(command Command) bool {
 	case CommitRestore:
 		return c.Format >= DefaultsFormat
 	case PutPackage:
-		return setsBackupEnabled(c.Document)
+		return setsBackupEnabled(c.Document) || len(c.Dependencies) > 0 && HasConstraint(c.Document)
 	case PutDeployment:
-		return setsBackupEnabled(c.Document)
+		return setsBackupEnabled(c.Document) || DeploymentGuards(c.Document).AreStated()
+	case PutCluster:
+		return ClusterGuards(c.Document).AreStated()
+	case PutVersion:
+		return true
 	}
 	return false
 }

@@ -13,16 +13,36 @@ import (
 // splitPackages serves all readers in the process.
 var splitPackages = DocumentCache[splitPackage]{Decode: split}
 
-// DecodePackageFor returns the package of a deployment, or nil if there is none. From a large
-// package it decodes only the classes that the deployment names, the functions that its class binds,
-// and the functions that it names. The result belongs to the caller.
+// DecodePackageFor returns the package of a deployment, or the version that it pins, or nil if there is none. From a
+// large package it decodes only the classes that the deployment names, the functions that its class binds, and the
+// functions that it names. The result belongs to the caller.
 func DecodePackageFor(r Reader, d *model.Deployment) (*model.Package, error) {
-	document, err := r.Get(PackageKey(d.PackageName))
+	latest, err := r.Get(PackageKey(d.PackageName))
+	if err != nil || latest == nil {
+		return nil, err
+	}
+	if d.PackageVersion == "" || d.PackageVersion == model.Latest {
+		return decodePartFor(d, d.PackageName, latest)
+	}
+	document, err := r.Get(VersionKey(d.PackageName, d.PackageVersion))
 	if err != nil || document == nil {
 		return nil, err
 	}
+	p, err := decodePartFor(d, VersionID(d.PackageName, d.PackageVersion), document)
+	if err != nil {
+		return nil, err
+	}
+	p.Project = ProjectOf(latest)
+	if IsDisabled(latest) {
+		p.Disabled = new(true)
+	}
+	return p, nil
+}
+
+// decodePartFor decodes the part of a package that concerns a deployment. name identifies the document in the cache.
+func decodePartFor(d *model.Deployment, name string, document []byte) (*model.Package, error) {
 	if len(document) > smallDocument {
-		whole, err := splitPackages.Of(d.PackageName, document)
+		whole, err := splitPackages.Of(name, document)
 		if err != nil {
 			return nil, fmt.Errorf("read package %q: %w", d.PackageName, err)
 		}

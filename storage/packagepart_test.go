@@ -11,7 +11,7 @@ import (
 
 func TestPartOfALargePackage(t *testing.T) {
 	t.Parallel()
-	p := model.Package{Name: "parts", Version: new("<1>\n"), Disabled: true, Dependencies: []string{"base"}}
+	p := model.Package{Name: "parts", Version: new("<1>\n"), Disabled: new(true), Dependencies: []string{"base"}}
 	for i := range 100 {
 		key := fmt.Sprintf("f%02d", i)
 		p.Functions = append(p.Functions, model.Function{Key: key, Config: map[string]string{"key": "f00"}})

@@ -70,7 +70,12 @@ func RecountUsage(tx Tx) error {
 			}
 			project, observed := CutProject(observed)
 			found[project] = found[project].Plus(UsageOf(kindOfPrefix[prefix], observed, user))
-			return true, nil
+			if prefix != PackagePrefix {
+				return true, nil
+			}
+			pinned, err := PinnedUsage(tx, string(key[len(prefix):]))
+			found[project] = found[project].Plus(pinned)
+			return true, err
 		})
 		if err != nil {
 			return err

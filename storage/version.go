@@ -11,10 +11,10 @@ const (
 	// it, BackupFormat of a backup file, and EtcdFormat of the etcd driver's keys and values. These
 	// are the newest versions that can be read. Data is written with the format of its state, see
 	// Format.
-	StateFormat    = DefaultsFormat
-	SnapshotFormat = DefaultsFormat
-	BackupFormat   = DefaultsFormat
-	EtcdFormat     = DefaultsFormat
+	StateFormat    = VersionsFormat
+	SnapshotFormat = VersionsFormat
+	BackupFormat   = VersionsFormat
+	EtcdFormat     = VersionsFormat
 	// EntryFormat is the version of a log entry (a pack of proposals), and ProposalFormat of one
 	// proposal. The meaning of a command kind never changes; see level.go.
 	EntryFormat    = 1

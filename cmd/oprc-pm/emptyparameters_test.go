@@ -28,7 +28,7 @@ var (
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
 		"publishObjects selector", "publishObjects all_clusters", "max_change", "dismissLoss cluster",
-		"undoPublication selector", "undoPublication all_clusters",
+		"undoPublication selector", "undoPublication all_clusters", "apply version",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{

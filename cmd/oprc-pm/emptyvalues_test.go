@@ -38,7 +38,7 @@ var harmlessWhenEmpty = map[string][]string{
 	},
 	"grants or serves less than a value would": {
 		"--allow", "--cert-file", "--key-file", "token create --role", "create cluster --environment", "clusters join --environment", "create cluster --username", "tls --host",
-		"crm-sim --control-listen", "crm-sim --grpc-listen", "crm-sim --kubeconfig",
+		"crm-sim --control-listen", "crm-sim --grpc-listen", "crm-sim --kubeconfig", "gitops --releasers",
 	},
 	"the default is as safe as any value": {
 		"--output", "--out", "--html", "--log-level", "--ready-file", "--consistency", "--advertise-host", "--node-name", "access init --name",

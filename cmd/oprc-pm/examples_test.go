@@ -96,6 +96,9 @@ func TestExamplesInFoldersAreAccepted(t *testing.T) {
 		server, dir := startNodeOnPlatform(t), t.TempDir()
 		writeBelow(t, dir, "dist/checkout.wasm", wasmHeader) // the platform's compiler makes the real one
 		for _, file := range files {
+			if strings.HasPrefix(file, pipelineExample) { // TestFromDevToProduction applies these, in their order
+				continue
+			}
 			text, err := os.ReadFile(file)
 			check(t, err)
 			oprc(t, server, "", "apply", "--strict", "-f", writeBelow(t, dir, filepath.Base(file), string(text))).want(t, cli.ExitOK)

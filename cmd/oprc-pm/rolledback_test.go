@@ -50,7 +50,7 @@ func testPinnedRevisionIsListed(t *testing.T) {
 	pinned := func() string {
 		t.Helper()
 		header, row, _ := strings.Cut(oprc(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, cli.ExitOK).out, "\n")
-		at := strings.Index(header, "PINNED TO")
+		at := strings.Index(header, "ROLLED BACK TO")
 		if at < 0 {
 			t.Fatalf("the column is missing: %s", header)
 		}

@@ -51,7 +51,7 @@ const rootExample = `  # Start a node with simulated shops, and see what runs.
 
 // helpGroups are the sections of the help, each with the names of its commands. All others are under otherTitle.
 var helpGroups = []struct{ title, commands string }{
-	{"Release classes:", "apply create delete diff explain plan rehearse rollout"},
+	{"Release classes:", "apply create delete diff explain plan promote rehearse rollout"},
 	{"Work with prices, sales and other objects:", "invoke objects"},
 	{"See what runs:", "describe get logs tree"},
 	{"Connect and maintain sites:", "clusters cordon drain label uncordon"},

@@ -81,6 +81,7 @@ func sameClient(change inventory.Change) bool {
 	connection := func(c model.Cluster) model.Cluster {
 		c.Meta, c.Labels, c.Environments, c.Weight, c.Capacity = model.Meta{}, nil, nil, nil, nil
 		c.Cordoned, c.Draining, c.Window, c.PreviousWindow = false, false, "", ""
+		c.Protected = nil
 		return c
 	}
 	return change.Before != nil && change.After != nil && reflect.DeepEqual(connection(change.Before.Spec), connection(change.After.Spec))

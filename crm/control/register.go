@@ -62,7 +62,7 @@ func refused(err error) bool {
 	case model.CodeInvalid, model.CodeTooLarge:
 		return true
 	default:
-		return false
+		return model.ReasonOf(err) == model.ReasonUnprotectedUnits
 	}
 }
 
@@ -96,6 +96,9 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 		cluster.KeepWindow(stored.cluster)
 		cluster.Cordoned, cluster.Draining = stored.cluster.Cordoned, stored.cluster.Draining
 		cluster.KeepDetected(stored.cluster)
+		if cluster.IsProtected() == stored.cluster.IsProtected() || cluster.Protected == nil {
+			cluster.Protected = stored.cluster.Protected
+		}
 	}
 	document, err := model.EncodeCluster(cluster)
 	if err != nil {

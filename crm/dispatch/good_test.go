@@ -56,7 +56,7 @@ func TestRepairWithoutAPlan(t *testing.T) {
 	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
 		w.runWithObjects(atEdge("edge", nil))
 		disabled := persistent("img:1")
-		disabled.Disabled = true
+		disabled.Disabled = new(true)
 		w.putPackage(disabled)
 		w.loseUnit("b")
 		if w.pass(5 * time.Minute); len(w.unitsIn("b")) > 0 {

@@ -35,6 +35,9 @@ func (r *run) readInputs(ctx context.Context, members []decision.Stored, pending
 				return nil, err
 			}
 		}
+		if err := r.providers.read(ctx, &g[i]); err != nil {
+			return nil, err
+		}
 	}
 	return g, nil
 }
@@ -167,7 +170,7 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	case view.Health.Agent != nil && c.r.deps.SinceLastAnswer != nil:
 		f.site.SinceLastAnswer = c.r.deps.SinceLastAnswer(cluster)
 	}
-	f.site.InOutage, f.site.Environments = f.outage != nil, view.Spec.Environments
+	f.site.InOutage, f.site.Environments, f.site.Index = f.outage != nil, view.Spec.Environments, view.Spec.ResourceVersion
 	if text := view.Spec.Window; text != "" {
 		if c.windows[text] == nil {
 			c.windows[text] = model.WindowOf(text)

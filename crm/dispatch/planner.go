@@ -31,11 +31,13 @@ type planner struct {
 // cachedPlan is a cached plan with its inputs.
 type cachedPlan struct {
 	generation, pkg uint64
-	placed          []model.PlacedCluster
-	avoided         []model.AvoidedCluster
-	epoch           uint64
-	plan            plan.Plan
-	made            time.Time
+	// index is the Raft log index of the state from which the plan was made. The inventory had reached it.
+	index   uint64
+	placed  []model.PlacedCluster
+	avoided []model.AvoidedCluster
+	epoch   uint64
+	plan    plan.Plan
+	made    time.Time
 }
 
 // settledPlanTTL is how long the plan of a deployment that runs at all sites stays cached although no unit is in
@@ -52,12 +54,14 @@ func (k *cachedPlan) isWorthKeeping(next time.Duration) bool {
 // isValidFor reports whether planning again would give the same plan.
 func (k *cachedPlan) isValidFor(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
 	return k != nil && k.epoch == epoch && k.generation == s.Deployment.Generation && k.pkg == s.Package.ResourceVersion &&
+		!s.Package.IsDisabled() && // that leaves the resource version of a pinned version as it is
 		plan.SamePlaces(k.placed, s.Deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
 }
 
 // planDesired plans the deployment of in, and stores the result in in.Desired.
 func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
-	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolumeReason(&in.Stored.Deployment, in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
+	in.PlanIndex = in.Stored.Index
+	makePlan, err := p.planFunc(ctx, in.Stored, &in.PlanIndex, in.ShardType, pending.NoVolumeReason(&in.Stored.Deployment, in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
 	if err != nil {
 		return err
 	}
@@ -81,8 +85,8 @@ func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
 }
 
 // planFunc returns a function that plans a deployment. The function returns the cached plan if the
-// inputs have not changed.
-func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+// inputs have not changed, and then sets index to that of the cached plan.
+func (p *planner) planFunc(ctx context.Context, s decision.Stored, index *uint64, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.Package == nil || s.Deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
@@ -101,6 +105,7 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 	}
 	return func(avoided []model.AvoidedCluster) (plan.Plan, error) {
 		if kept.isValidFor(s, avoided, epoch) {
+			*index = kept.index
 			return kept.plan, nil
 		}
 		d := s.Deployment
@@ -111,7 +116,7 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 		made, err := p.dispatcher.makePlan(in)
 		if err == nil {
 			p.keep(d.Key, &cachedPlan{
-				generation: d.Generation, pkg: s.Package.ResourceVersion,
+				generation: d.Generation, pkg: s.Package.ResourceVersion, index: s.Index,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
 			})
 		}

@@ -25,6 +25,9 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil || len(members) == 0 {
 		return 0, err
 	}
+	if r.providers.beginsVersions(members[0].Format) {
+		r.requestResync()
+	}
 	for _, s := range members {
 		if waits, err := r.searches.seek(ctx, s); waits || err != nil {
 			return 0, err // the search queues the deployment again when it ends
@@ -82,6 +85,7 @@ func (r *run) carryOut(ctx context.Context, key string, g decision.Group, decisi
 	for i, d := range decisions {
 		member := g[i].Stored.Deployment.Key
 		r.recorded(member, d)
+		r.providers.publish(&g[i], &d)
 		r.settle(member, pending[i], d.Desired)
 		r.backups.start(ctx, member, &d)
 		r.fullVolumeBackups.start(ctx, member, d.Units)

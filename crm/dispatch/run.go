@@ -35,6 +35,7 @@ type run struct {
 	fullVolumeBackups *fullVolumeBackups
 	fetches           *fetches
 	replications      *replications
+	providers         *providers
 	inspector         *inspection.Inspector
 
 	// resyncNow requests a reconcile of all deployments.
@@ -92,6 +93,10 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		changed:           map[string]clusterUpdate{},
 	}
 	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, planInput: r.dispatcher.PlanInput, byKey: map[string]*search{}}
+	r.providers = &providers{
+		scope: s, records: r.records, planner: r.planner, awaited: map[string]bool{},
+		dependents: map[string]map[string]bool{}, needs: map[string][]string{}, byKey: map[string]*provider{},
+	}
 	r.inspector = r.newInspector()
 	return r
 }
@@ -111,6 +116,7 @@ func (r *run) forget(key string) {
 	r.fullVolumeBackups.forget(key)
 	r.fetches.forget(key)
 	r.replications.forget(key)
+	r.providers.forget(key)
 }
 
 // keep stores entries as byKey[key]. If entries is empty, it deletes the key instead, which saves memory because most

@@ -1,12 +1,14 @@
 package dispatch
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -38,25 +40,33 @@ func (r *run) watchStore(ctx context.Context) error {
 	defer watcher.Close()
 	// A resync finds the changes from before the watch began.
 	r.requestResync()
+	disabled := map[string]bool{}
 	for {
 		events, _, err := watcher.Next(ctx)
 		if err != nil {
 			return fmt.Errorf("read changes: %w", err)
 		}
-		if err := r.queueChanged(ctx, events); err != nil {
+		if err := r.queueChanged(ctx, events, disabled); err != nil {
 			return err
 		}
 	}
 }
 
 // queueChanged queues the deployments affected by events. The deployments of changed packages are looked up in one read
-// transaction, once per package, because thousands of packages may change at once.
-func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
-	packages := map[string]struct{}{}
+// transaction, once per package, because thousands of packages may change at once. disabled holds the packages whose
+// last event in this watch showed them disabled.
+func (r *run) queueChanged(ctx context.Context, events []storage.Event, disabled map[string]bool) error {
+	// The value is true if the package was removed, disabled or enabled. Nothing else concerns a pinned deployment.
+	packages := map[string]bool{}
 	for _, event := range events {
 		switch {
 		case event.Kind == storage.KindPackage:
-			packages[event.Key] = struct{}{}
+			isSwitched := packages[event.Key] || disabled[event.Key] || event.Type != storage.EventPut
+			delete(disabled, event.Key)
+			if storage.IsDisabled(event.Document) {
+				disabled[event.Key], isSwitched = true, true
+			}
+			packages[event.Key] = isSwitched
 		case event.Kind == storage.KindRevision:
 			if revision, err := model.ParseRevision(event.Document); err == nil && revision.LiftsWindows { // the API writes no other
 				r.pacer.addEdited(revision.DeploymentKey)
@@ -75,10 +85,13 @@ func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
 	var keys []string
 	_, err := r.view(ctx, func(reader storage.Reader) error {
 		keys = nil
-		for name := range packages {
+		for name, isSwitched := range packages {
 			if err := storage.ByPackage.Scan(reader, name, "", func(key string) (bool, error) {
-				keys = append(keys, key)
-				return true, nil
+				document, err := reader.Get(storage.DeploymentKey(key))
+				if isSwitched || storage.DeploymentGuards(document).Version == "" || bytes.Contains(document, disabledMark) {
+					keys = append(keys, key)
+				}
+				return true, err
 			}); err != nil {
 				return fmt.Errorf("list deployments of package %s: %w", name, err)
 			}
@@ -94,6 +107,9 @@ func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
 	}
 	return nil
 }
+
+// disabledMark is in the status of a deployment whose package is disabled, perhaps since before the watch began.
+var disabledMark = []byte(`"reason":"` + plan.ReasonPackageDisabled + `"`)
 
 func (r *run) requestResync() {
 	wait.Wake(r.resyncNow)

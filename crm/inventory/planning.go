@@ -107,7 +107,7 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 		Name: name, Labels: v.Spec.Labels, Environments: v.Spec.Environments, Weight: v.weight(),
 		Status: v.Health.Status, Reason: v.Health.Reason, Message: v.Health.Message, Since: v.Health.Since,
 		Availability: v.Health.Availability, Nodes: v.Health.NodeCount, ReadyNodes: v.Health.ReadyNodes,
-		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Capabilities: v.Capabilities(),
+		Protected: v.Spec.IsProtected(), Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Capabilities: v.Capabilities(),
 	}
 	cluster.AccessUndetected = v.IsAccessUndetected()
 	if load := v.Health.Load; load != nil {

@@ -107,7 +107,7 @@ func (v *ClusterView) Info() model.ClusterInfo {
 	return model.ClusterInfo{
 		Name: v.Spec.Name, Health: v.Health, BaseURL: v.Spec.BaseURL, Protocol: v.Spec.Protocol,
 		Labels: v.Spec.Labels, Environments: v.Spec.Environments, Weight: v.weight(),
-		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, ManagedBy: v.Spec.ManagedBy, Window: v.Spec.Window,
+		Protected: v.Spec.IsProtected(), Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, ManagedBy: v.Spec.ManagedBy, Window: v.Spec.Window,
 		PreviousWindow: v.Spec.PreviousWindow, Units: v.Units, Capacity: v.capacity(), ResourceVersion: v.Spec.ResourceVersion,
 	}
 }

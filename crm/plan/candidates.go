@@ -15,6 +15,7 @@ const (
 	// These rejections come from the deployment's requirements.
 	rejectedSelector
 	rejectedRequirement
+	rejectedProtected
 	rejectedAffinity
 	rejectedAntiAffinity
 	// These rejections come from the cluster's state.
@@ -36,7 +37,7 @@ const (
 // state is what planning works out about one cluster.
 type state struct {
 	availability float64
-	// label is the rejection caused by the cluster's labels; others is the rejection caused by
+	// label is the rejection caused by the cluster's labels or protection; others is the rejection caused by
 	// where other deployments run.
 	label, others rejection
 	avoided       bool
@@ -175,6 +176,9 @@ func (w *work) evaluateClusters(absent []string) {
 		}
 		s.availability = availabilityOf(c, w.policy.ClusterAvailability)
 		s.label = rejectLabels(w.d.Placement, c.Labels)
+		if c.Protected && !w.d.IsProtected() {
+			s.label = rejectedProtected
+		}
 		s.suitability = w.suitability(i)
 	}
 	for _, avoided := range w.d.AvoidedClusters {

@@ -220,6 +220,8 @@ func (w *work) appendDetail(dst []byte, i int, reason rejection) []byte {
 	switch reason {
 	case rejectedSelector, rejectedRequirement:
 		return w.appendLabels(dst, c)
+	case rejectedProtected:
+		return append(dst, "it is protected, and the deployment is not"...)
 	case rejectedAffinity, rejectedAntiAffinity:
 		return w.appendTerm(dst, c)
 	case rejectedAvoided:

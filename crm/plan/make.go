@@ -16,7 +16,7 @@ import (
 func Make(in Input) (Plan, error) {
 	d := &in.Deployment
 	d.NFRRequirements = d.NFRRequirements.Fractions()
-	if in.Package.Disabled {
+	if in.Package.IsDisabled() {
 		return Plan{}, Errorf(ReasonPackageDisabled, "package %s is disabled: nothing new of it runs, and what runs stays", in.Package.Name)
 	}
 	if in.DefaultCluster != "" && HasNoPlacement(in.Deployment) {

@@ -19,6 +19,7 @@ func MakeForRevision(in Input, r model.Revision, update *Plan, some func(names [
 	now, d, class := in.Deployment, &in.Deployment, *r.Class
 	*d = r.Deployment
 	d.Meta, d.DeploymentObserved, d.Rollout = now.Meta, now.DeploymentObserved, now.Rollout
+	d.Protected = now.Protected
 	d.NFRRequirements, d.PlacedOn, in.Clusters = d.NFRRequirements.Fractions(), p.Placed, some(names)
 	onVolume := class.PersistentOr(d.Defaults.Volume) && (p.Everywhere() || d.VolumeClaim != "")
 	if onVolume && len(p.Placed) > 1 {

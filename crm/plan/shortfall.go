@@ -132,6 +132,8 @@ func (r rejection) brief(several bool) string {
 	switch r {
 	case rejectedSelector, rejectedRequirement:
 		return lacks + "the required labels"
+	case rejectedProtected:
+		return is + "protected"
 	case rejectedAffinity:
 		return lacks + "the required neighbours"
 	case rejectedAntiAffinity:

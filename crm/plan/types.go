@@ -68,6 +68,8 @@ type Cluster struct {
 	Capacity int
 	// CPU and Memory are the usage in percent; negative means unknown.
 	CPU, Memory int
+	// Protected means that only protected deployments are placed here.
+	Protected bool
 	// Cordoned means that nothing new is placed here. Draining means that deployments also leave if
 	// they fit elsewhere.
 	Cordoned bool

@@ -80,6 +80,10 @@ type Cluster struct {
 	// UpdateHold and GoodHold say why the plan of the update, or of the good revision, cannot be applied to the cluster
 	// now. For example, objects would be lost.
 	UpdateHold, GoodHold Hold
+	// UpdateNeed and GoodNeed say for which dependency each of the two revisions must wait in the cluster. HasRunHere
+	// means that the class has run there. They are set only if there are constraints.
+	UpdateNeed, GoodNeed Need
+	HasRunHere           bool
 	// Unit is the record that State describes, or nil. While an old unit is being deleted to make room for the new one,
 	// Unit is the old record. LastMessage is the cluster's last message about the unit.
 	Unit        *model.UnitStatus

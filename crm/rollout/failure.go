@@ -83,7 +83,10 @@ func (r *round) failedIn(s model.RolloutStatus) []string {
 // counts only when the rollout has no other cluster left to change. A cluster with a maintenance window may be switched
 // off at night, so its being offline starts no deadline.
 func (r *round) awaited() fleet {
-	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil && !c.Preparation.unprepared }
+	isAway := func(c *Cluster) bool {
+		followsLater := c.Preparation.unprepared || c.followsDependency()
+		return c.behind() && c.Window == nil && !followsLater
+	}
 	away := r.members.count(isAway)
 	needsOffline := !r.Rollback && away > r.MaxOffline.AtMost(len(r.members)) || away == len(r.members)
 	offlineIsNext := needsOffline && r.wave.done && r.isLastWave()

@@ -11,8 +11,8 @@ type gate func(r *round, c *Cluster, change Change) Hold
 
 // gates lists the gates in the order in which they are evaluated. Users see the first Hold that a gate returns.
 var gates = []gate{
-	unverified, planned, offline, paused, stopped, groupConflict, approval, restoring, setBack, backupFailed, unprepared, window,
-	catchUpFails, healthyPeerFirst, previousWave, maxUnavailable, prepared,
+	unverified, planned, offline, paused, stopped, groupConflict, approval, restoring, setBack, backupFailed, unprepared,
+	dependency, window, catchUpFails, healthyPeerFirst, previousWave, maxUnavailable, prepared,
 }
 
 // Hold is a reason why a cluster must wait before it changes. The zero value means that the cluster need not wait.

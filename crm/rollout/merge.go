@@ -89,6 +89,7 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 		c.mergeHealth(p)
 		c.Preparation.merge(p)
 		c.mergeAttempt(p)
+		c.mergeNeeds(p)
 		if p.isKeptOut {
 			c.refused, c.Window = p.of.Key, neverOpen
 		}
@@ -301,4 +302,13 @@ func (c *Cluster) mergeChecks() {
 		}
 	}
 	c.Check.Okay, c.Check.Busy = okay, busy
+}
+
+// mergeNeeds merges what one member waits for into the site.
+func (c *Cluster) mergeNeeds(p part) {
+	c.HasRunHere = c.HasRunHere || p.HasRunHere
+	c.UpdateNeed = cmp.Or(c.UpdateNeed, p.UpdateNeed)
+	if lacksGood(p) {
+		c.GoodNeed = cmp.Or(c.GoodNeed, p.GoodNeed)
+	}
 }

@@ -56,7 +56,7 @@ func (r *round) protectsNothing() bool {
 // cannot fix, does not count, because it would block all other clusters for ever.
 func (r *round) isDown(c *Cluster) bool {
 	isReached := !c.held() && !c.closed && c.Restoring == 0 && !c.skipped
-	mendable := isReached && (c.Canary || !r.needsApproval)
+	mendable := isReached && !c.awaitsDependency() && (c.Canary || !r.needsApproval)
 	return c.online() && !c.Serves && mendable && !c.excused
 }
 

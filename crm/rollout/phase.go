@@ -106,7 +106,7 @@ func (r *round) remainingVerdict() verdict {
 // isAwaitedCanary reports whether a cluster is a canary that answers, and that is still to get the update (the newest
 // revision) once its turn comes or its maintenance window opens.
 func (r *round) isAwaitedCanary(c *Cluster) bool {
-	isLeftOut := c.frozen() || c.awaitsHealthyPeer || r.isSetBack(c)
+	isLeftOut := c.frozen() || c.awaitsHealthyPeer || r.isSetBack(c) || c.followsDependency()
 	return c.Canary && c.online() && c.Has != HasUpdate && !isLeftOut
 }
 

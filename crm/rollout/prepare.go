@@ -79,8 +79,8 @@ func (p *Policy) isSlow(c *Cluster, change Change) bool {
 	return c.Preparation.isLate && (c.download(change).Incomplete || p.lacksBackup(c, change))
 }
 
-// readPreparations marks a cluster as skipped if its backup has failed, or if its preparation has missed the deadline.
-// A late cluster still counts as late after its maintenance window has closed; otherwise it would delay its wave again
+// readPreparations marks a cluster as skipped if its backup has failed, or if its preparation has missed the deadline,
+// or if it follows a dependency that is behind. A late cluster still counts as late after its maintenance window has closed; otherwise it would delay its wave again
 // in each window.
 func (r *round) readPreparations() {
 	for _, c := range r.all {
@@ -89,7 +89,7 @@ func (r *round) readPreparations() {
 		c.backupHasFailed = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
 		follows := r.isSlow(c, Release) || r.isSetBack(c)
 		c.Preparation.unprepared = c.Has != HasUpdate && !c.backupHasFailed && !c.frozen() && follows
-		c.skipped = c.skipped || c.backupHasFailed || c.Preparation.unprepared
+		c.skipped = c.skipped || c.backupHasFailed || c.Preparation.unprepared || c.followsDependency()
 	}
 }
 

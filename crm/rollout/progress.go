@@ -75,7 +75,8 @@ func (r *round) mayBeOptional(c *Cluster) bool { return c.NeverRanHere && !r.isC
 // mayRun reports whether nothing is known to keep a cluster from running the update.
 func mayRun(c *Cluster) bool {
 	claimHolds := c.Unit != nil && c.Unit.Reason == model.ReasonObjectsAtStake
-	return c.online() && !c.held() && !c.fails() && !claimHolds
+	isHeld := c.held() || c.awaitsDependency() || claimHolds
+	return c.online() && !c.fails() && !isHeld
 }
 
 // isCanary reports whether a cluster must pass before a user can approve the update.
@@ -135,7 +136,8 @@ type absence struct {
 
 func (r *round) findAbsence() absence {
 	a := absence{behind: r.members.where((*Cluster).behind)}
-	spare := r.MaxOffline.AtMost(len(r.members)) - len(a.behind) + a.behind.count((*Cluster).frozen)
+	isExempt := func(c *Cluster) bool { return c.frozen() || c.followsDependency() }
+	spare := r.MaxOffline.AtMost(len(r.members)) - len(a.behind) + a.behind.count(isExempt)
 	a.excused, a.mayLose = r.Rollback || spare >= 0, r.Rollback || spare+a.behind.count(isUnprepared) >= 0
 	if r.previous.Revision == r.Revision {
 		a.lost = slices.Clone(r.previous.LostClusters())

@@ -25,12 +25,14 @@ type DeploymentInput struct {
 	// Units are the unit records, sorted by cluster. StoredUnits are the same records before the latest results from
 	// the clusters were applied.
 	Units, StoredUnits []model.UnitStatus
+	// Providers are the deployments of the packages whose versions the deployment constrains.
+	Providers []Provider
 	// Site returns the description of a cluster.
 	Site     func(cluster string) Site
 	Defaults Defaults
 	Now      time.Time
-	// Cluster returns a cluster by name, or the zero value if the name is unknown. It is needed only to compute
-	// Situation.RollbackDocument, so it may be nil.
+	// Cluster returns a cluster by name, or the zero value if the name is unknown. It is needed only for
+	// rollbacks, so it may be nil.
 	Cluster func(name string) model.Cluster
 }
 
@@ -43,6 +45,8 @@ type Site struct {
 	Link Link
 	// SinceLastAnswer is how long ago a site that is Online last answered. It is 0 for a cluster without an agent.
 	SinceLastAnswer time.Duration
+	// Index is the log index at which the cluster's document last changed.
+	Index uint64
 	// InOutage means that the cluster is offline, or has only just come back.
 	InOutage     bool
 	Environments []string
@@ -131,6 +135,7 @@ func (s *DeploymentInput) read(newest model.Revision, asksReturn bool, all subje
 		found.Policy.UntriedMembers = []string{d.Key}
 	}
 	found.Clusters = s.clusters(&found, noGood)
+	s.readNeeds(&found)
 	return found
 }
 
@@ -217,5 +222,6 @@ func (s *DeploymentInput) findFallback(update *Update, found *Situation, isGood 
 	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil {
 		good = new(s.History.WithCurrentSites(*good, &now, s.Cluster))
 	}
-	update.Fallback, found.RollbackDocument = FallbackRestore, new(s.History.Restore(*good, &now))
+	allowed, _ := WithAllowedPlacement(*good, &now, s.Cluster)
+	update.Fallback, found.RollbackDocument = FallbackRestore, new(s.History.Restore(allowed, &now))
 }

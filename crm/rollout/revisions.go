@@ -83,7 +83,7 @@ func (s *DeploymentInput) newRevision(number uint64) model.Revision {
 // document or the package changes.
 func (s *DeploymentInput) asksReturn(isNew bool) bool {
 	d, p, h := s.Deployment, s.Plan, s.History
-	target, pinned := h.Find(d.PinnedTo()), len(d.Functions) > 0 || d.PinnedClass() != nil
+	target, pinned := h.Find(d.PinnedTo()), len(d.Functions) > 0 || d.PinnedClass() != nil || d.Pin() != ""
 	switch {
 	case target == nil, target.GoodSince == nil, d.IsOverridden(): // after an override, even a good revision must pass again
 		return false
@@ -95,7 +95,8 @@ func (s *DeploymentInput) asksReturn(isNew bool) bool {
 		return false
 	}
 	now, newest := DocumentForRevision(*d, p), &h[len(h)-1]
-	restored := withSitesOf(target.Deployment, &now, func(string) bool { return true })
+	allowed, _ := WithAllowedPlacement(*target, d, s.Cluster)
+	restored := withSitesOf(allowed.Deployment, &now, func(string) bool { return true })
 	switch {
 	case !sameSpec(restored, now):
 		return false
@@ -115,13 +116,15 @@ func (s *DeploymentInput) asksReturn(isNew bool) bool {
 func DocumentForRevision(d model.Deployment, p *plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM, d.EnvOverrides = p.Functions, p.Grid, p.Overrides
+	d.PackageVersion = d.Pin()
 	d.MarkReturn(0)
 	d.ChangeRollout(func(r *model.Rollout) { r.Paused, r.LoseObjects, r.Approved = false, "", "" })
 	return d
 }
 
-// sameSpec reports whether two documents are equal apart from their rollout settings.
+// sameSpec reports whether two documents are equal apart from their rollout settings and their pins.
 func sameSpec(a, b model.Deployment) bool {
+	a.PackageVersion = b.PackageVersion
 	one, err := model.EncodeDeployment(a.WithPolicyOf(&b))
 	if err != nil {
 		return false

@@ -74,3 +74,20 @@ func withSitesOf(old model.Deployment, now *model.Deployment, isAdded func(name 
 	}
 	return old
 }
+
+// WithAllowedPlacement returns the target revision of a rollback. If that names a cluster which has been protected
+// since, and the deployment (the parameter now) is not protected, the result has the present placement instead, and
+// forbidden is that cluster. The function cluster may be nil.
+func WithAllowedPlacement(target model.Revision, now *model.Deployment, cluster func(name string) model.Cluster) (_ model.Revision, forbidden string) {
+	if now.IsProtected() || cluster == nil {
+		return target, ""
+	}
+	d := &target.Deployment
+	for _, name := range slices.Concat(d.TargetEnvs, d.AvailableEnvs) {
+		if c := cluster(name); c.IsProtected() {
+			d.Placement, d.TargetEnvs, d.AvailableEnvs = now.Placement, now.TargetEnvs, now.AvailableEnvs
+			return target, name
+		}
+	}
+	return target, ""
+}

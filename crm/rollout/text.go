@@ -33,7 +33,7 @@ func queuedText(changing fleet, unknown []string) string {
 func behindText(behind fleet) string {
 	behind = behind.where(func(c *Cluster) bool {
 		isNamed := c.backupHasFailed || c.Preparation.unprepared || c.excused
-		return !c.missed && !c.frozen() && !isNamed
+		return !c.missed && !c.frozen() && !isNamed && !c.awaitsDependency()
 	})
 	switch {
 	case len(behind) == 0:

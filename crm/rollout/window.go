@@ -23,8 +23,8 @@ type windowState struct {
 	missed bool
 	// skipped means that the rollout goes on without the cluster, and counts it as behind. That is so if the cluster's
 	// window is closed, and one of these holds: the cluster is frozen, it has missed its window, or the rollout is a
-	// rollback that does not affect it. A cluster whose backup has failed, or whose preparation is late, is skipped
-	// too.
+	// rollback that does not affect it. A cluster whose backup has failed, whose preparation is late, or that
+	// follows a dependency that is behind, is skipped too.
 	skipped bool
 	// changes is when the window next opens or closes, or zero.
 	changes time.Time

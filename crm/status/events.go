@@ -25,6 +25,9 @@ func (in Input) event(kind model.EventType, reason, format string, args ...any) 
 // makes it.
 func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
+	if d := &in.Deployment; d.MadeBy().Promotion != "" && d.ObservedGeneration != d.Generation {
+		events = append(events, in.event(model.EventNormal, "Promoted", "%s of package %s: %s", cmp.Or(d.PackageVersion, model.Latest), d.PackageName, d.MadeBy().Promotion))
+	}
 	for _, left := range in.Desired.NewlyAvoided {
 		e := in.event(model.EventWarning, "Evicted", "leaves cluster %s: %s", left.Cluster, left.Message)
 		if left.Reason == model.AvoidDrain {

@@ -110,7 +110,7 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 		return model.SiteWaiting, rollout.SetbackText(old.Setback)
 	}
 	if state == model.SiteRunning && !o.Desired.Unplanned {
-		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesClusterBehind() {
+		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesClusterBehind() || hold.Cause == model.CauseDependency {
 			why = hold.Text
 		}
 	}

@@ -139,6 +139,8 @@ gitops:
   enabled: false
   # Where it looks for them: NAMESPACE: PROJECT. Empty: in the release's, for the default project.
   namespaces: {}
+  # The namespaces among those whose resources may write protected deployments and clusters.
+  releasers: []
   # How Kubernetes calls itself in tokens of its pods:
   # kubectl get --raw /.well-known/openid-configuration
   issuer: https://kubernetes.default.svc.cluster.local

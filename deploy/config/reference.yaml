@@ -475,6 +475,10 @@ crm:
   #    # Deployments can also target the cluster under these names.
   #    # Protects.
   #    environments: [edge]
+  #    # Only protected deployments are placed in a protected cluster. Removing this setting does not end
+  #    # the protection; `oprc-pm clusters protect --off` does.
+  #    # Protects.
+  #    protected: false
   #    # A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
   #    # weight 0 gets only the units of deployments that name it.
   #    weight: 100

@@ -26,7 +26,7 @@ type Applied struct {
 
 // AppliedThing is the outcome for one document in the manifest.
 type AppliedThing struct {
-	// Kind is cluster, package, deployment or runtime-state.
+	// Kind is cluster, package, version, deployment or runtime-state.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Outcome is created, updated or unchanged.
@@ -60,7 +60,7 @@ func (c *Client) PlanApply(ctx context.Context, text []byte, opts ...Option) (Ap
 }
 
 func (c *Client) apply(ctx context.Context, text []byte, uses uses, query url.Values, opts []Option) (Applied, error) {
-	k := write(http.MethodPost, uses|useForce|useTakeOver|useStrict|useAllow, text, "apply")
+	k := write(http.MethodPost, uses|useForce|useTakeOver|useStrict|useAllow|useAsVersion, text, "apply")
 	k.Query, k.Header = query, http.Header{"Content-Type": {contentYAML}}
 	response, err := c.do(ctx, k, opts)
 	if err != nil {

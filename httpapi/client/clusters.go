@@ -67,6 +67,16 @@ func (s Clusters) Cordon(ctx context.Context, name string, opts ...Option) (Resu
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionCordon), opts)
 }
 
+// Protect reserves a cluster for protected deployments. It returns ErrConflict while others have units there.
+func (s Clusters) Protect(ctx context.Context, name string, opts ...Option) (Result, error) {
+	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionProtect), opts)
+}
+
+// Unprotect ends the protection of a cluster.
+func (s Clusters) Unprotect(ctx context.Context, name string, opts ...Option) (Result, error) {
+	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionUnprotect), opts)
+}
+
 // Uncordon cancels a cordon or a drain.
 func (s Clusters) Uncordon(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.ActionUncordon), opts)

@@ -72,6 +72,13 @@ var operations = map[string]calls{
 	"deletePackage": {func(ctx context.Context, c pm) error {
 		return only(c.Packages.Delete(ctx, "x", client.Cascade(), client.IfVersion(4)))
 	}, func(ctx context.Context, c pm) error { return only(c.Packages.PlanDelete(ctx, "x")) }},
+	"listVersions": {func(ctx context.Context, c pm) error { return only(c.Packages.Versions(ctx, "x", fresh...)) }},
+	"getVersion":   {func(ctx context.Context, c pm) error { return only(c.Packages.Version(ctx, "x", "1.0", fresh...)) }},
+	"promote": {func(ctx context.Context, c pm) error {
+		return only(c.Packages.Promote(ctx, "x", model.Promotion{From: []string{"a"}, To: []string{"b"}}, client.Allow("a:b"), client.IdempotencyKey("k")))
+	}, func(ctx context.Context, c pm) error {
+		return only(c.Packages.PlanPromote(ctx, "x", model.Promotion{}))
+	}},
 
 	"listDeployments": {func(ctx context.Context, c pm) error {
 		return drain(c.Deployments.List(ctx, client.DeploymentFilter{Package: "p", Class: "c", Target: "t", Cluster: "l", Condition: "RUNNING", KeyPattern: "k"}, fresh...))
@@ -219,6 +226,10 @@ var operations = map[string]calls{
 	}, func(ctx context.Context, c pm) error { return only(c.Clusters.PlanDelete(ctx, "x")) }},
 	"cordonCluster":   {func(ctx context.Context, c pm) error { return only(c.Clusters.Cordon(ctx, "x", client.IfVersion(4))) }},
 	"uncordonCluster": {func(ctx context.Context, c pm) error { return only(c.Clusters.Uncordon(ctx, "x", client.IfVersion(4))) }},
+	"protectCluster":  {func(ctx context.Context, c pm) error { return only(c.Clusters.Protect(ctx, "x", client.IfVersion(4))) }},
+	"unprotectCluster": {func(ctx context.Context, c pm) error {
+		return only(c.Clusters.Unprotect(ctx, "x", client.IfVersion(4)))
+	}},
 	"drainCluster": {func(ctx context.Context, c pm) error { return only(c.Clusters.Drain(ctx, "x", client.IfVersion(4))) },
 		func(ctx context.Context, c pm) error { return only(c.Clusters.PlanDrain(ctx, "x")) }},
 	"joinCluster":       {func(ctx context.Context, c pm) error { return only(c.Clusters.Join(ctx, "x", model.JoinRequest{})) }},
@@ -238,7 +249,7 @@ var operations = map[string]calls{
 	}},
 
 	"apply": {func(ctx context.Context, c pm) error {
-		return only(c.Apply(ctx, []byte("name: x"), client.Force(), client.Allow("a:b"), client.TakeOver(), client.Strict(), client.IfVersion(4)))
+		return only(c.Apply(ctx, []byte("name: x"), client.AsVersion("1.0"), client.Force(), client.Allow("a:b"), client.TakeOver(), client.Strict(), client.IfVersion(4)))
 	}, func(ctx context.Context, c pm) error { return only(c.PlanApply(ctx, []byte("name: x"))) }},
 	"rehearse": {func(ctx context.Context, c pm) error {
 		return only(c.Rehearse(ctx, []byte("name: x"), "l", client.Force(), client.Allow("a:b"), client.TakeOver(), client.Strict()))

@@ -39,6 +39,7 @@ const (
 	useOverwrite
 	usePrefix
 	useAllow
+	useAsVersion
 
 	// The options that every write of a document supports.
 	useWrite = useVersion | useKey

@@ -338,6 +338,9 @@ func (c *Client) newRequest(ctx context.Context, server string, r Request) (*htt
 	if r.IdempotencyKey != "" {
 		request.Header.Set("Idempotency-Key", r.IdempotencyKey)
 	}
+	if request.Context().Value(noReleasesKey{}) != nil {
+		request.Header.Set(model.HeaderNoReleases, "true")
+	}
 	if c.cfg.Project != "" && request.Header.Get(projectHeader) == "" {
 		request.Header.Set(projectHeader, c.cfg.Project)
 	}

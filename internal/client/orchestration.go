@@ -78,9 +78,11 @@ func (c *Client) DeleteCluster(ctx context.Context, name string, o WriteOptions)
 
 // Actions on a cluster.
 const (
-	ActionCordon   = "cordon"
-	ActionUncordon = "uncordon"
-	ActionDrain    = "drain"
+	ActionProtect   = "protect"
+	ActionUnprotect = "unprotect"
+	ActionCordon    = "cordon"
+	ActionUncordon  = "uncordon"
+	ActionDrain     = "drain"
 )
 
 // ActOnCluster cordons, uncordons or drains a cluster.

@@ -129,6 +129,9 @@ type CRMCluster struct {
 	Labels map[string]string `yaml:"labels" example:"{zone: a}" protects:"true"`
 	// Deployments can also target the cluster under these names.
 	Environments []string `yaml:"environments" default:"" must:"name" example:"[edge]" protects:"true"`
+	// Only protected deployments are placed in a protected cluster. Removing this setting does not end
+	// the protection; `oprc-pm clusters protect --off` does.
+	Protected bool `yaml:"protected" default:"false" protects:"true"`
 	// A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
 	// weight 0 gets only the units of deployments that name it.
 	Weight int `yaml:"weight" default:"100" must:">=0 <=10000"`

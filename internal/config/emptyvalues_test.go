@@ -22,7 +22,7 @@ var protecting = append(strings.Fields(`
 	crm.default_cluster crm.secrets_dir crm.failover.toleration crm.failover.max_evictions_per_minute crm.drift.orphan_grace
 	crm.clusters.one.tls.enabled crm.clusters.one.tls.ca_cert_path crm.clusters.one.tls.client_cert_path
 	crm.clusters.one.kubernetes.enabled crm.clusters.one.kubernetes.kubeconfig crm.clusters.one.kubernetes.context
-	crm.clusters.one.kubernetes.namespace crm.clusters.one.labels crm.clusters.one.environments crm.clusters.one.capacity
+	crm.clusters.one.kubernetes.namespace crm.clusters.one.labels crm.clusters.one.environments crm.clusters.one.capacity crm.clusters.one.protected
 	gateway.url gateway.urls scripts.artifact_dir
 	backup.interval backup.retention.count backup.directory backup.restore_if_empty backup.s3.endpoint backup.s3.bucket backup.s3.prefix
 	backup.s3.role_endpoint backup.s3.encryption backup.s3.encryption_key_id backup.s3.tls.ca_cert_path

@@ -97,7 +97,9 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentSt
 	for i := range set.Clusters {
 		wanted := &set.Clusters[i]
 		present, err := stored.GetCluster(ctx, wanted.Name)
-		f, err := compareDocument(r, "cluster", wanted.Name, *wanted, present, present.Meta, 0, manifest.EncodeCluster, err)
+		alike := *wanted
+		alike.InheritProtection(&present)
+		f, err := compareDocument(r, "cluster", wanted.Name, alike, present, present.Meta, 0, manifest.EncodeCluster, err)
 		if err != nil {
 			return nil, err
 		}
@@ -107,7 +109,7 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentSt
 	for i := range set.Packages {
 		wanted := &set.Packages[i]
 		present, err := stored.GetPackage(ctx, wanted.Name)
-		f, err := compareDocument(r, "package", wanted.Name, *wanted, present, present.Meta, 0, model.EncodePackage, err)
+		f, err := compareDocument(r, "package", wanted.Name, wanted.WithStoredSwitches(), present, present.Meta, 0, model.EncodePackage, err)
 		if err != nil {
 			return nil, err
 		}
@@ -119,7 +121,9 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]documentSt
 		present, err := stored.GetDeployment(ctx, wanted.Key)
 		// Users can roll a deployment back, or allow it to lose objects, by command. Both set fields of the stored
 		// deployment. Copy those fields, so that they do not count as a difference from the resource.
+		// An omitted pin stays too, but only the server may fill it in, or a write could undo a promotion.
 		alike, returned := *wanted, uint64(0)
+		alike.Inherit(&present)
 		if present.Rollout != nil && (wanted.Rollout == nil || wanted.Rollout.ReturnTo == 0) {
 			returned = present.Rollout.ReturnTo
 			alike.MarkReturn(returned)

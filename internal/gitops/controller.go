@@ -34,6 +34,9 @@ type Config struct {
 	// deployments and clusters that its resources describe). "" means the default project, or the only project in which
 	// the controller's API token may write.
 	Namespaces map[string]string
+	// Releasers are the namespaces whose resources may write protected deployments and clusters. The controller's token
+	// may do that everywhere, so without this list any namespace could change production.
+	Releasers []string
 	// NewClient creates a control plane client for a project.
 	NewClient func(project string) (*client.Client, error)
 	Logger    *slog.Logger
@@ -259,6 +262,9 @@ const tryAgain = -1
 // reconcile reconciles the current version of a resource. Its first result is the time until the next
 // reconcile; 0 means only when something changes.
 func (c *controller) reconcile(ctx context.Context, i item) (time.Duration, error) {
+	if !c.isReleaser(i.namespace) {
+		ctx = client.WithoutReleases(ctx)
+	}
 	r, err := c.read(ctx, i)
 	if apierrors.IsNotFound(err) {
 		c.setRefused(i, false)
@@ -302,4 +308,8 @@ func (c *controller) enqueueRefused() {
 	for _, i := range waiting {
 		c.queue.Add(i)
 	}
+}
+
+func (c *controller) isReleaser(namespace string) bool {
+	return slices.Contains(c.Releasers, namespace)
 }

@@ -139,6 +139,9 @@ func (r *resource) desiredDeployment(key string, own []model.Deployment) *model.
 		return &own[i]
 	}
 	if o := r.otherOwner("deployment/" + key); o != nil {
+		if r.c.isReleaser(r.item.namespace) && !r.c.isReleaser(o.GetNamespace()) {
+			return nil // this resource's write would lend the other one its rights
+		}
 		spec, _, _ := unstructured.NestedMap(o.Object, "spec") // it was found by its spec, so it has one
 		set, err := ParseSpec(o.GetKind(), spec)
 		if err != nil {

@@ -35,11 +35,12 @@ type Batch struct {
 const (
 	KindCluster      = "cluster"
 	KindPackage      = "package"
+	KindVersion      = "version"
 	KindDeployment   = "deployment"
 	KindRuntimeState = "runtime-state"
 )
 
-// Document is one cluster, package, deployment or runtime state in a batch.
+// Document is one cluster, package, version, deployment or runtime state in a batch.
 type Document struct {
 	Kind string          `json:"kind"`
 	Body json.RawMessage `json:"body"`

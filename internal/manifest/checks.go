@@ -15,7 +15,7 @@ func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, err
 	described := s.PackagesByName()
 	for i := range s.Deployments {
 		d := &s.Deployments[i]
-		if d.Check() == nil {
+		if d.Check() == nil || d.Pin() != "" { // the server compares a pinned one with its version
 			continue
 		}
 		var pkg model.Package

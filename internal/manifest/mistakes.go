@@ -21,6 +21,14 @@ const (
 	MistakeRolledBack = "rolled-back"
 	MistakeCollection = "collection"
 	MistakeMemory     = "memory"
+	// The three ways in which an apply without --version may surprise its author.
+	MistakeFollowers = "followers"
+	MistakePinned    = "pinned"
+	MistakeUnpinned  = "unpinned"
+	// MistakeConstraint is a version that a dependent rules out.
+	MistakeConstraint = "constraint"
+	// MistakeUntested is a promotion whose targets would not run what its sources have tested.
+	MistakeUntested = "untested"
 )
 
 // UnknownField is a field of a document that its type does not have.

@@ -11,8 +11,10 @@ import (
 
 // Set holds the documents to apply, by kind, in the order in which they are stored.
 type Set struct {
-	Clusters      []model.Cluster
-	Packages      []model.Package
+	Clusters []model.Cluster
+	Packages []model.Package
+	// Versions are stored versions of packages, as an export has them.
+	Versions      []model.Package
 	Deployments   []model.Deployment
 	RuntimeStates []model.RuntimeState
 	// UnrunnableDocuments lists the documents with values that no cluster can run. Whether they are accepted depends on
@@ -40,6 +42,7 @@ func (s *Set) Add(m model.Manifest) {
 	if m.Package != nil {
 		s.Packages = append(s.Packages, *m.Package)
 	}
+	s.Versions = append(s.Versions, m.Versions...)
 	s.Deployments = append(s.Deployments, m.Deployments...)
 	s.Clusters = append(s.Clusters, m.Clusters...)
 	s.RuntimeStates = append(s.RuntimeStates, m.RuntimeStates...)
@@ -62,7 +65,7 @@ func UnrunnableDocumentOf(m model.Manifest) UnrunnableDocument {
 
 // Empty reports whether the set is empty.
 func (s *Set) Empty() bool {
-	return len(s.Clusters)+len(s.Packages)+len(s.Deployments)+len(s.RuntimeStates) == 0
+	return len(s.Clusters)+len(s.Packages)+len(s.Versions)+len(s.Deployments)+len(s.RuntimeStates) == 0
 }
 
 // Each calls fn with kind and name of everything in the set, in its order.
@@ -72,6 +75,9 @@ func (s *Set) Each(fn func(kind, name string)) {
 	}
 	for i := range s.Packages {
 		fn(KindPackage, s.Packages[i].Name)
+	}
+	for i := range s.Versions {
+		fn(KindVersion, s.Versions[i].VersionLabel())
 	}
 	for i := range s.Deployments {
 		fn(KindDeployment, s.Deployments[i].Key)
@@ -111,7 +117,9 @@ func (s *Set) Order() error {
 
 // InDependencyOrder returns the packages, each after its dependencies. It is Set.Order for a plain list.
 func InDependencyOrder(packages []model.Package) ([]model.Package, error) {
-	order, err := export.DependencyOrder(len(packages), func(i int) (string, []string) { return packages[i].Name, packages[i].Dependencies })
+	order, err := export.DependencyOrder(len(packages), func(i int) (string, []string) {
+		return packages[i].Name, model.DependencyNames(packages[i].Dependencies)
+	})
 	ordered := make([]model.Package, len(order))
 	for i, from := range order {
 		ordered[i] = packages[from]

@@ -13,8 +13,11 @@ import (
 
 // listenOwner creates the Unix socket that gives the owner of the data directory admin rights. A failure is an error
 // only if auth.mode is observe or enforce. In other modes, the node starts without the socket, and the returned
-// listener is nil.
-func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
+// listener is nil. So it is on an in-memory network, where a real socket would stop the clock.
+func listenOwner(network Network, c config.Config, logger *slog.Logger) (net.Listener, error) {
+	if network != nil {
+		return nil, nil
+	}
 	dir, needed := c.Cluster.DataDir, c.Auth.Mode == config.AuthObserve || c.Auth.Mode == config.AuthEnforce
 	if _, err := os.Stat(dir); err != nil && !needed {
 		return nil, nil // a node that keeps nothing on disk

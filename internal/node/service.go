@@ -250,7 +250,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.monitor = orchestrator.Monitor()
 	s.probes.attach(s.api)
 
-	owner, err := listenOwner(s.cfg, s.logger)
+	owner, err := listenOwner(s.deps.Network, s.cfg, s.logger)
 	if err != nil {
 		return err
 	}

@@ -82,6 +82,7 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 	one.RetryAttempts = c.RetryAttempts
 	one.MaxConcurrency = c.MaxConcurrency
 	one.Labels, one.Environments = c.Labels, c.Environments
+	one.Protected = c.Protected
 	if c.Weight != config.DefaultCRMCluster().Weight {
 		weight := uint32(c.Weight) //nolint:gosec // validated
 		one.Weight = &weight

@@ -16,10 +16,12 @@ import (
 // a backup run a rehearsal (a trial of a change on a simulated fleet). It lacks the revisions of deployments, so
 // rollbacks can't be rehearsed.
 type Records struct {
-	At          time.Time
-	Clusters    []model.Cluster
-	Health      []model.ClusterHealth
-	Packages    []model.Package
+	At       time.Time
+	Clusters []model.Cluster
+	Health   []model.ClusterHealth
+	Packages []model.Package
+	// Versions are those that the deployments pin.
+	Versions    []model.Package
 	Deployments []model.Deployment
 	Units       []model.UnitStatus
 }
@@ -44,7 +46,15 @@ func FromRecords(r Records) (*State, error) {
 		b.index(storage.ByTag, p.Name, tags)
 		b.index(storage.ByDependency, p.Name, dependencies)
 	}
+	for _, v := range r.Versions {
+		user, err := model.EncodePackage(v)
+		b.document(storage.VersionKey(v.Name, v.VersionName()), v.Meta, storage.DigestMembers(v.ContentDigest()), user, err)
+		b.put(storage.FormatKey, fmt.Append(nil, storage.VersionsFormat), nil)
+	}
 	for _, d := range r.Deployments {
+		if d.PackageVersion != "" {
+			b.index(storage.ByPin, d.Key, []string{storage.VersionID(d.PackageName, d.PackageVersion)})
+		}
 		observed, err := json.Marshal(d.DeploymentObserved)
 		members := bytes.TrimSuffix(bytes.TrimPrefix(observed, []byte("{")), []byte("}"))
 		user, encoding := model.EncodeDeployment(d)

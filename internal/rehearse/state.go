@@ -48,6 +48,7 @@ func ReadBackup(source io.Reader) (*State, error) {
 type Documents struct {
 	Clusters    []model.Cluster
 	Packages    []model.Package
+	Versions    []model.Package
 	Deployments []model.Deployment
 	// Force stores packages even if that removes deployed classes.
 	Force bool
@@ -93,6 +94,14 @@ func (d Documents) apply(ctx context.Context, store applier) error {
 			return fmt.Errorf("apply package/%s: %w", p.Name, err)
 		}
 		put.Force = d.Force
+		all.Commands = append(all.Commands, put)
+	}
+	for _, version := range d.Versions {
+		put, err := storage.NewPutVersion(version)
+		if err != nil {
+			return fmt.Errorf("apply version/%s: %w", version.VersionLabel(), err)
+		}
+		put.Imported = true
 		all.Commands = append(all.Commands, put)
 	}
 	for _, deployment := range d.Deployments {

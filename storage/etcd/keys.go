@@ -40,7 +40,7 @@ var statePrefixes = []string{
 	string(storage.ClusterIDKey), string(storage.EventSequenceKey),
 	string(storage.TermBaseKey), string(storage.RestoredKey), string(storage.FormatKey), storage.RestorePrefix,
 	storage.AccessPrefix, string(storage.AccessIndexKey), storage.ScriptPrefix, storage.SitePrefix, storage.ObjectRestorePrefix, storage.PublicationsPrefix,
-	storage.OlderEventPrefix,
+	storage.OlderEventPrefix, storage.VersionPrefix, storage.PrunedVersionPrefix,
 }
 
 // keySpace translates between keys of the state and keys of etcd.

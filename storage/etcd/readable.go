@@ -14,6 +14,10 @@ var readable = map[string]func(key, name string, value []byte) error{
 		p, err := model.ParsePackage(value)
 		return p.Name, err
 	}),
+	storage.VersionPrefix: document(func(value []byte) (string, error) {
+		p, err := model.ParsePackage(value)
+		return storage.VersionID(p.Name, p.VersionName()), err
+	}),
 	storage.DeploymentPrefix: document(func(value []byte) (string, error) {
 		d, err := model.ParseDeployment(value)
 		return d.Key, err

@@ -48,10 +48,20 @@ var indexTerms = map[string]func(name string, value []byte, want func(index stor
 		}
 		return err
 	},
+	storage.VersionPrefix: func(id string, value []byte, want func(storage.Index, string, string)) error {
+		p, err := model.ParsePackage(value)
+		for _, dependency := range model.DependencyNames(p.Dependencies) {
+			want(storage.ByVersionDependency, dependency, id)
+		}
+		return err
+	},
 	storage.DeploymentPrefix: func(name string, value []byte, want func(storage.Index, string, string)) error {
 		d, err := model.ParseDeployment(value)
 		if d.PackageName != "" {
 			want(storage.ByPackage, d.PackageName, name)
+		}
+		if d.PackageVersion != "" && d.DeletionRequestedAt == nil {
+			want(storage.ByPin, storage.VersionID(d.PackageName, d.PackageVersion), name)
 		}
 		for _, cluster := range d.Environments() {
 			want(storage.ByEnvironment, cluster, name)

@@ -133,6 +133,7 @@ func (in *Input) prepare(d *Decision, roll rolloutResult) {
 func (in *Input) markSites(d *Decision, roll rolloutResult) {
 	in.markUntried(d.Units)
 	in.inheritVolumes(d.Units)
+	in.markVersions(d.Units, roll)
 	d.RequeueAfter = Sooner(d.RequeueAfter, in.markTroubles(d.Units, &roll.Status))
 	if passed, doubted := in.History.EvaluateUntried(d.Units); roll.Policy.Group != "" && (passed != nil || doubted != nil) {
 		d.RequeueAfter = time.Millisecond

@@ -28,6 +28,10 @@ type Input struct {
 	Site                   func(cluster string) rollout.Site
 	// History holds the stored revisions, or only the newest if the others don't matter.
 	History rollout.History
+	// Providers are the deployments of the ConstrainedPackages.
+	Providers []rollout.Provider
+	// PlanIndex is the Raft log index of the state from which the plan in Desired was made.
+	PlanIndex uint64
 	// PlanAgain plans a stored revision for the clusters that update selects, and matches the plan with the existing
 	// units. update is the plan of the newest revision, and may be nil.
 	PlanAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)

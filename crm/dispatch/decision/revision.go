@@ -38,7 +38,7 @@ func (in Input) sign(revision model.Revision) model.Revision {
 	}
 	revision.Changed = changedSince(s, revision)
 	if revision.Changed != model.RevisionPackage {
-		revision.RequestID = s.Deployment.MadeBy().ID
+		revision.RequestID, revision.Promotion = s.Deployment.MadeBy().ID, s.Deployment.MadeBy().Promotion
 	}
 	revision.ChangedBy = senderOf(s, revision.Changed)
 	revision.Cause = cmp.Or(revision.Cause, causeOf(&s.Deployment, revision, in.History))
@@ -86,7 +86,7 @@ func changedSince(s Stored, revision model.Revision) string {
 	}
 	acted := s.Deployment.RolloutStatus
 	deployment := acted == nil || acted.Generation != s.Deployment.Generation
-	pkg := s.Revision.PackageResourceVersion != revision.PackageResourceVersion
+	pkg := s.Revision.PackageResourceVersion != revision.PackageResourceVersion && s.Deployment.PackageVersion == ""
 	switch {
 	case deployment && pkg:
 		return model.RevisionBoth
@@ -128,6 +128,7 @@ func (in Input) revisionToStore(roll rolloutResult) *model.Revision {
 	revision, d, p := roll.Update, &in.Stored.Deployment, &in.Desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
 	revision.LiftsWindows = revision.LiftsWindows && !roll.EndsWindowOverride
+	hasNewOrigin := in.noteOrigin(&revision)
 	isGood := revision.GoodSince != nil && revision.Rejected == nil && !revision.Provisional
 	switch {
 	case hasPassed && (!isGood || revision.Generation != d.Generation):
@@ -143,7 +144,7 @@ func (in Input) revisionToStore(roll rolloutResult) *model.Revision {
 		revision.Rejected = nil // a resume has disproved the failure
 	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
 		revision.Class = &p.ClassSpec // it was stored without its class, and a recorded unit proves this one
-	case revision.Revision == d.Revision && !roll.EndsWindowOverride:
+	case revision.Revision == d.Revision && !roll.EndsWindowOverride && !hasNewOrigin:
 		return nil
 	}
 	return &revision

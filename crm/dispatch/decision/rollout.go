@@ -52,7 +52,7 @@ func (g Group) decideRollout() []rolloutResult {
 func (in *Input) subject(places []model.PlacedCluster) rollout.DeploymentInput {
 	s := rollout.DeploymentInput{
 		Deployment: &in.Stored.Deployment, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, StoredUnits: in.Stored.Units,
-		Site: in.Site, Defaults: in.Defaults, Cluster: in.Cluster, Now: in.Now,
+		Site: in.Site, Defaults: in.Defaults, Cluster: in.Cluster, Now: in.Now, Providers: in.Providers,
 	}
 	if !in.Desired.Unplanned {
 		s.Plan = &in.Desired.Plan

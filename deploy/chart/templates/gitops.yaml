@@ -42,6 +42,9 @@ spec:
             {{- range $namespace, $project := $namespaces }}
             - --namespace={{ $namespace }}{{ with $project }}={{ . }}{{ end }}
             {{- end }}
+            {{- with .Values.gitops.releasers }}
+            - --releasers={{ join "," . }}
+            {{- end }}
             {{- if $tls }}
             - --ca-file=/etc/oprc-pm/ca.crt
             {{- end }}

@@ -902,6 +902,15 @@ spec:
                   both packages. The moved deployment starts without the old objects,
                   even on a volume. A change ends the data grid.
                 type: string
+              package_version:
+                description: 'Pins the deployment to a version of its package, such
+                  as `1.4.0`: it uses the class and the functions of that version,
+                  whatever the package says later. A write that omits the field keeps
+                  the stored pin, and `latest` removes it. A pinned deployment can
+                  have no `functions` of its own; use `env_overrides`. All members
+                  of a group have the same pin. Default: the stored pin; a new deployment
+                  follows its package. A change restarts functions; the objects stay.'
+                type: string
               placement:
                 description: Rules for choosing the deployment's clusters. `selector`,
                   `requirements` and required affinity rules also apply to the clusters
@@ -1102,6 +1111,14 @@ spec:
                       `weight`. A change restarts nothing.'
                     type: object
                 type: object
+              protected:
+                description: 'If true, the deployment may run in protected clusters,
+                  and only the role releaser may change it, roll it back, delete it,
+                  or use its objects. It must be pinned. A write that omits the field
+                  keeps the stored value. All members of a group are protected, or
+                  none is. Default: the stored value; false for a new deployment.
+                  A change may move deployments to other clusters.'
+                type: boolean
               replicas:
                 description: The number of pods that each function runs in each cluster.
                   A function's own `min_scale` and `max_scale` override it. It does

@@ -191,6 +191,14 @@ spec:
                 x-kubernetes-validations:
                 - message: 'name stays: make another resource, and delete this one'
                   rule: self == oldSelf
+              protected:
+                description: 'If true, only deployments with `protected: true` are
+                  placed in the cluster. Protecting is refused while other deployments
+                  have units there. A write that omits the field keeps the stored
+                  value. Default: the stored value; a new cluster is protected if
+                  all other clusters of one of its environments are. A change may
+                  move deployments to other clusters.'
+                type: boolean
               protocol:
                 description: 'How the control plane calls the CRM. The platform''s
                   CRM uses `grpc`, and `http` is for CRMs with a REST API. Default:

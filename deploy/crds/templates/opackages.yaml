@@ -191,11 +191,13 @@ spec:
                   type: object
                 type: array
               dependencies:
-                description: 'The names of other packages that must already exist.
-                  Dependencies must not form a cycle. Deleting a package is refused
-                  while another package depends on it. A dependency does not import
-                  anything: a class can bind only the functions of its own package.
-                  A change restarts nothing.'
+                description: 'Other packages that must already exist, each as `NAME`
+                  or as `NAME@RANGE`, such as `codec@^1.2`. With a range, each cluster
+                  gets this package only once the deployments of the dependency there
+                  run a version that fits. Dependencies must not form a cycle. Deleting
+                  a package is refused while another package, or one of its kept versions,
+                  depends on it. A dependency does not import anything: a class can
+                  bind only the functions of its own package. A change restarts nothing.'
                 items:
                   type: string
                 type: array
@@ -1110,6 +1112,16 @@ spec:
                         starts without the old objects, even on a volume. A change
                         ends the data grid.
                       type: string
+                    package_version:
+                      description: 'Pins the deployment to a version of its package,
+                        such as `1.4.0`: it uses the class and the functions of that
+                        version, whatever the package says later. A write that omits
+                        the field keeps the stored pin, and `latest` removes it. A
+                        pinned deployment can have no `functions` of its own; use
+                        `env_overrides`. All members of a group have the same pin.
+                        Default: the stored pin; a new deployment follows its package.
+                        A change restarts functions; the objects stay.'
+                      type: string
                     placement:
                       description: Rules for choosing the deployment's clusters. `selector`,
                         `requirements` and required affinity rules also apply to the
@@ -1323,6 +1335,14 @@ spec:
                             each cluster''s own `weight`. A change restarts nothing.'
                           type: object
                       type: object
+                    protected:
+                      description: 'If true, the deployment may run in protected clusters,
+                        and only the role releaser may change it, roll it back, delete
+                        it, or use its objects. It must be pinned. A write that omits
+                        the field keeps the stored value. All members of a group are
+                        protected, or none is. Default: the stored value; false for
+                        a new deployment. A change may move deployments to other clusters.'
+                      type: boolean
                     replicas:
                       description: The number of pods that each function runs in each
                         cluster. A function's own `min_scale` and `max_scale` override
@@ -1757,8 +1777,10 @@ spec:
                 description: 'If true, the package''s deployments are frozen: no unit
                   is created, changed or moved, and they report `PackageDisabled`.
                   Units that already run keep running. Changes that you make in the
-                  meantime take effect when you enable the package again. A change
-                  restarts nothing.'
+                  meantime take effect when you enable the package again. While the
+                  package has a protected deployment, a write that omits the field
+                  keeps it, and a change needs the releaser role. A change restarts
+                  nothing.'
                 type: boolean
               functions:
                 description: The functions of the package, at most 10,000. A function
@@ -1986,8 +2008,12 @@ spec:
                 - message: 'name stays: make another resource, and delete this one'
                   rule: self == oldSelf
               version:
-                description: Has no effect. It is stored and shown to users, and can
-                  be any line of text, such as `"1.4"`. Write a string or a number.
+                description: The version of this content, such as `1.4.0`. A plain
+                  write may change the content and keep the version. `apply --version`
+                  sets it, and also stores the content as an immutable version that
+                  deployments can pin. Constraints compare it for the deployments
+                  that follow the package. A change restarts nothing. Write a string
+                  or a number.
                 x-kubernetes-preserve-unknown-fields: true
             required:
             - name

@@ -1,5 +1,6 @@
-// Package catalogue lists the classes and the functions of all packages. It decodes one package at a time, outside the
-// store's read transaction, and copies the stored JSON of each class or function into the response.
+// Package catalogue serves the routes that read what users have declared: packages and their versions, deployments and
+// runtime states. It also lists the classes and the functions of all packages. For that it decodes one package at a time,
+// outside the store's read transaction, and copies the stored JSON of each class or function into the response.
 package catalogue
 
 import (

@@ -76,7 +76,7 @@ func (g *gateway) close() {
 // those that concern only the client and this server.
 var unforwardedHeaders = []string{
 	"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
-	"Host", "Content-Length", "Expect", "Cookie", "Set-Cookie", "X-Request-Id", web.HeaderProject,
+	"Host", "Content-Length", "Expect", "Cookie", "Set-Cookie", "X-Request-Id", web.HeaderProject, model.HeaderNoReleases,
 }
 
 // ProxyToGateway forwards a request to the gateway.
@@ -97,6 +97,9 @@ func (h *Handlers) ProxyToGateway(rq web.Request) error {
 	}
 	target, err := h.gatewayTarget(rq)
 	if err != nil {
+		return err
+	}
+	if err := refuseProtectedObjects(rq); err != nil {
 		return err
 	}
 	// Take ownership of the body, because the transport may read it after the handler returns.

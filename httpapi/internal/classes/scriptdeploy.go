@@ -1,6 +1,7 @@
 package classes
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -38,6 +39,9 @@ func (h *Handlers) DeployScript(rq web.Request) error {
 	}
 	answer.DeploymentKey = c.deployment.Key
 	warnScripted(rq, c, in)
+	if d := &c.deployment; d.PackageVersion != "" {
+		rq.Warn(fmt.Sprintf("deployment %s stays pinned to version %s, so it does not get this script", d.Key, d.PackageVersion))
+	}
 	if answer.Errors = waitReasons(rq, c); answer.Errors != nil {
 		answer.Success, answer.Message = false, "The script is stored, but the change waits"
 	}
@@ -146,6 +150,9 @@ func (in scriptRequest) bindings(stored []model.FunctionBinding) []model.Functio
 func (in scriptRequest) intoDeployment(d *model.Deployment, p *model.Package, f model.Function) {
 	if len(in.TargetEnvs) > 0 {
 		d.TargetEnvs = in.TargetEnvs
+	}
+	if d.PackageVersion != "" { // only a promotion or an apply moves a pin
+		return
 	}
 	// A deployment that lists its own functions does not take them from the package, so set the new module in that list
 	// too.

@@ -112,6 +112,13 @@ func buildApplyAnswer(rq web.Request, a *applyRequest, f *prediction, dryRun boo
 			o.warn(id, k.String())
 		}
 	}
+	for _, note := range f.notes {
+		if a.isBatch {
+			o.Kept = append(o.Kept, note.String())
+		} else {
+			o.warn(note.Path, note.Message)
+		}
+	}
 	o.Problems = slices.Concat(o.Problems, f.mistakes, f.warnings, a.unknownTargets(rq.Node))
 	for i := 0; i < len(f.groupWarnings) && o.warnsOfPlans; i++ {
 		o.warn(f.groupWarnings[i].Path, f.groupWarnings[i].Message)

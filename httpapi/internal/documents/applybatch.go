@@ -52,6 +52,10 @@ func (a *applyRequest) addDocument(d manifest.Document) error {
 		m.Package = new(model.Package)
 		*m.Package, unknown, err = model.DecodePackage(d.Body, model.JSON)
 		name = m.Package.Name
+	case manifest.KindVersion:
+		m.Versions = make([]model.Package, 1)
+		m.Versions[0], unknown, err = model.DecodeVersion(d.Body, model.JSON)
+		name = m.Versions[0].VersionLabel()
 	case manifest.KindDeployment:
 		m.Deployments = make([]model.Deployment, 1)
 		m.Deployments[0], unknown, err = model.DecodeDeployment(d.Body, model.JSON)
@@ -61,7 +65,7 @@ func (a *applyRequest) addDocument(d manifest.Document) error {
 		m.RuntimeStates[0], unknown, err = model.DecodeRuntimeState(d.Body, model.JSON)
 		name = m.RuntimeStates[0].Key
 	default:
-		return web.InvalidField("kind", "must be cluster, package, deployment or runtime-state")
+		return web.InvalidField("kind", "must be cluster, package, version, deployment or runtime-state")
 	}
 	id := d.Kind + "/" + name
 	if m.Unrunnable = model.Unrunnable(err); err != nil && m.Unrunnable == nil {

@@ -43,7 +43,7 @@ func (f *prediction) changes(g versionCheck) []change {
 	held := 0
 	flush := func() {
 		if len(together) > 0 {
-			changes = append(changes, change{namesOf(together), access.Deployments, asOne(together)})
+			changes = append(changes, change{namesOf(together), access.Deployments, plans.AsOne(together)})
 		}
 		together, held = nil, 0
 	}
@@ -69,10 +69,10 @@ func (f *prediction) changes(g versionCheck) []change {
 			states = append(states, change{first.id(), access.RuntimeStates, commands[0]})
 		default:
 			for _, part := range inParts(commands, func(i int) storage.Outcome { return group[i].outcome }) {
-				if held+sizeOf(part...) > plans.MaxAtomicWriteBytes {
+				if held+plans.SizeOf(part...) > plans.MaxAtomicWriteBytes {
 					flush()
 				}
-				together, held = append(together, part...), held+sizeOf(part...)
+				together, held = append(together, part...), held+plans.SizeOf(part...)
 			}
 		}
 	}
@@ -83,16 +83,20 @@ func (f *prediction) changes(g versionCheck) []change {
 func namesOf(puts []storage.Command) string {
 	names := make([]string, len(puts))
 	for i, command := range puts {
-		names[i] = "deployment/" + web.DocumentNameOf(command)
-		if _, is := command.(storage.PutPackage); is {
-			names[i] = "package/" + web.DocumentNameOf(command)
+		switch c := command.(type) {
+		case storage.PutPackage:
+			names[i] = "package/" + c.Name
+		case storage.PutVersion:
+			names[i] = "version/" + c.Package + "@" + c.Version
+		default:
+			names[i] = "deployment/" + web.DocumentNameOf(command)
 		}
 	}
 	return model.NameList(names)
 }
 
-// groups returns the objects in order, in lists that should be stored atomically. A package and its deployments form
-// one list. If a package is not in the manifest, its deployments that belong to rollout groups also form one list.
+// groups returns the objects in order, in lists that should be stored atomically. A package, its versions and its
+// deployments form one list. If a package is not in the manifest, its deployments that belong to rollout groups also form one list.
 // Every other object is in a list of its own.
 func (f *prediction) groups() [][]*predictedObject {
 	var groups [][]*predictedObject
@@ -102,6 +106,12 @@ func (f *prediction) groups() [][]*predictedObject {
 		switch c := one.command.(type) {
 		case storage.PutPackage:
 			at[c.Name] = len(groups)
+		case storage.PutVersion:
+			if group, described := at[c.Package]; described {
+				groups[group] = append(groups[group], one)
+				continue
+			}
+			at[c.Package] = len(groups)
 		case storage.PutDeployment:
 			if group, described := at[c.Package]; described { // packages come before deployments
 				groups[group] = append(groups[group], one)

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash"
+	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -22,20 +23,29 @@ type comparison struct {
 	a      *applyRequest
 	r      storage.Reader
 	digest hash.Hash
+	// protects means that the state has had a protection, or that the request brings one.
+	protects bool
 }
 
 // compare adds the objects of set to the prediction. It also fills in the fields that each object inherits from its
 // stored version.
 func (f *prediction) compare(a *applyRequest, set *manifest.Set, r storage.Reader) (err error) {
-	c := comparison{f, a, r, sha256.New()}
+	c := comparison{prediction: f, a: a, r: r, digest: sha256.New()}
+	c.protects, err = storage.UsesVersions(r)
+	c.protects = c.protects || slices.ContainsFunc(set.Clusters, func(c model.Cluster) bool { return c.IsProtected() })
 	for i := 0; i < len(set.Clusters) && err == nil; i++ {
 		err = c.cluster(set.Clusters[i : i+1])
 	}
-	for i := 0; i < len(set.Packages) && err == nil; i++ {
-		err = c.pkg(set.Packages[i])
+	if err != nil {
+		return err
 	}
+	pins, err := c.packagesAndVersions(set)
 	for i := 0; i < len(set.Deployments) && err == nil; i++ {
-		err = c.deployment(set.Deployments[i : i+1])
+		err = c.deployment(pins, set.Deployments[i:i+1])
+	}
+	if err == nil {
+		err = pins.NoteFollowers(set, func(key string) bool { return !a.isOutside(key) })
+		f.findings = pins.Surprises
 	}
 	for i := 0; i < len(set.RuntimeStates) && err == nil; i++ {
 		err = c.state(set.RuntimeStates[i])
@@ -117,6 +127,9 @@ func (c comparison) cluster(alone []model.Cluster) error {
 		return err
 	}
 	wanted.ManagedBy = model.ManagedByAPI
+	if !c.protects { // false must not raise the format of the state
+		wanted.Protected = nil
+	}
 	if stored.document == nil {
 		wanted.KeepWindow(model.Cluster{})
 	} else if err := c.inheritFromCluster(stored, wanted); err != nil {
@@ -130,7 +143,10 @@ func (c comparison) cluster(alone []model.Cluster) error {
 	if c.effects[wanted.Name], err = plans.EffectsOf(c.r, *wanted); err != nil {
 		return err
 	}
-	return finish(c, one, stored, command.Document, *wanted, model.ParseCluster, manifest.EncodeCluster)
+	guards := storage.ClusterGuards(command.Document).Inherit(storage.ClusterGuards(stored.user))
+	shown := *wanted
+	shown.InheritProtection(&model.Cluster{Protected: &guards.Protected})
+	return finish(c, one, stored, guards.Into(command.Document), shown, model.ParseCluster, manifest.EncodeCluster)
 }
 
 // inheritFromCluster copies into wanted the fields that it inherits from the stored cluster. If the stored cluster
@@ -168,25 +184,35 @@ func (c comparison) pkg(wanted model.Package) error {
 	return finish(c, one, stored, command.Document, wanted, model.ParsePackage, model.EncodePackage)
 }
 
-func (c comparison) deployment(alone []model.Deployment) error {
+func (c comparison) deployment(pins *plans.Pins, alone []model.Deployment) error {
 	wanted := &alone[0]
 	one, stored, err := c.read(manifest.KindDeployment, wanted.Key)
 	if err != nil {
 		return err
 	}
-	command, err := storage.NewPutDeployment(*wanted, storage.Upsert, 0)
+	user, err := model.EncodeDeployment(*wanted)
 	mayMove := false
-	if err == nil && stored.document != nil && !stored.has(command.Document) {
-		if mayMove, err = c.inheritFromDeployment(&one, stored, alone); err == nil {
-			command, err = storage.NewPutDeployment(*wanted, storage.Upsert, 0)
-		}
+	if err == nil && stored.document != nil && !stored.has(user) {
+		mayMove, err = c.inheritFromDeployment(&one, stored, alone)
 	}
 	if err != nil {
 		return err
 	}
+	command, err := pins.Put(wanted, !c.a.at[one.id()].isPinnedByFlag)
+	if err != nil {
+		return err
+	}
+	if err := c.versions(pins.TakeSnapshots(), false); err != nil {
+		return err
+	}
+	if wanted.PinnedTo() != 0 { // the pin keeps the rollback
+		one.endsRollback = 0
+	}
 	command.KeepOwner = !mayMove
 	one.command = command
-	return finish(c, one, stored, command.Document, *wanted, model.ParseDeployment, model.EncodeDeployment)
+	guards := storage.DeploymentGuards(command.Document)
+	guards.Version, guards.Protected, guards.StatesProtected = wanted.PackageVersion, wanted.IsProtected(), wanted.IsProtected()
+	return finish(c, one, stored, guards.Into(command.Document), *wanted, model.ParseDeployment, model.EncodeDeployment)
 }
 
 // inheritFromDeployment copies into the deployment in alone the fields that it inherits from its stored version. It
@@ -251,12 +277,13 @@ func AddressChangeWarning(r storage.Reader, present, wanted model.Cluster) (stri
 }
 
 // CheckConfiguredClusterChange checks a change to a cluster that is defined in the nodes' configuration. Only the
-// cluster's cordon, drain and maintenance window may be changed; it refuses anything else.
+// cluster's cordon, drain, protection and maintenance window may be changed; it refuses anything else.
 func CheckConfiguredClusterChange(present model.Cluster, c *model.Cluster) error {
 	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
 	present.Cordoned, present.Draining = c.Cordoned, c.Draining
 	present.Window, present.PreviousWindow = c.Window, c.PreviousWindow
+	present.Protected = c.Protected
 	before, err := model.EncodeCluster(present)
 	if err != nil {
 		return fmt.Errorf("encode cluster: %w", err)
@@ -268,7 +295,7 @@ func CheckConfiguredClusterChange(present model.Cluster, c *model.Cluster) error
 	if !bytes.Equal(before, after) {
 		return &model.Error{
 			Code: model.CodeConflict, Document: "cluster/" + c.Name,
-			Message: fmt.Sprintf("cluster %q is managed by the configuration of the nodes; only cordoned, draining and window can be changed here", c.Name),
+			Message: fmt.Sprintf("cluster %q is managed by the configuration of the nodes; only cordoned, draining, protected and window can be changed here", c.Name),
 		}
 	}
 	return nil

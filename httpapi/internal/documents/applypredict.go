@@ -3,6 +3,7 @@ package documents
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -26,6 +27,9 @@ type prediction struct {
 	// mistakes are the likely mistakes that checkMistakes has not refused.
 	warnings, groupWarnings, mistakes []model.Problem
 	review                            *plans.Review
+	// findings are the likely mistakes about pins and constraints. notes say why a package does not become the latest.
+	findings []plans.Finding
+	notes    []model.Problem
 	// subjects are the deployments to plan, by key. dependents lists, for each package, its deployments that are not in
 	// the manifest. omitted counts, for each package, the deployments that are not planned because there are too many.
 	subjects   map[string]plans.Subject
@@ -68,6 +72,9 @@ func (f *predictedObject) key() []byte {
 		return storage.ClusterKey(f.name)
 	case manifest.KindPackage:
 		return storage.PackageKey(f.name)
+	case manifest.KindVersion:
+		pkg, version, _ := strings.Cut(f.name, "@")
+		return storage.VersionKey(pkg, version)
 	case manifest.KindDeployment:
 		return storage.DeploymentKey(f.name)
 	}
@@ -114,7 +121,7 @@ func (f *prediction) compute(rq web.Request, a *applyRequest, r storage.Reader) 
 	set, stored := a.Set, web.StoredDocuments{Reader: r}
 	// Work on copies, because compare fills in values from the stored state, and that state may differ when the write
 	// is retried.
-	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
+	set.Clusters, set.Packages, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Packages), slices.Clone(set.Deployments)
 	added, err := set.Unrunnable(context.Background(), stored)
 	if err != nil {
 		return err
@@ -152,6 +159,9 @@ func (f *prediction) compute(rq web.Request, a *applyRequest, r storage.Reader) 
 			return err
 		}
 	}
+	if err := f.checkConstraints(rq, a, r, after); err != nil {
+		return err
+	}
 	return f.collect(a, after)
 }
 
@@ -170,21 +180,15 @@ func (f *prediction) try(rq web.Request, a *applyRequest, r storage.Reader) (sto
 			return nil, err
 		}
 	}
-	after, results, err := applyToOverlay(rq, r, commands)
+	after, results, err := plans.ApplyToOverlay(rq, r, commands)
 	if err != nil && len(results) < len(changes) {
 		failed := changes[len(results)]
-		if e := web.AsModelError(err); e.Code == model.CodeForbidden && len(e.Problems) == 0 && mayWrite(rq, failed.command) {
+		if e := web.AsModelError(err); e.Code == model.CodeForbidden && len(e.Problems) == 0 && plans.MayWrite(rq, failed.command) {
 			f.rejected = failed.command
 		}
 		err = failed.refused(err)
 	}
 	return after, a.locate(err)
-}
-
-// mayWrite reports whether the caller may write in the project that the request names.
-func mayWrite(rq web.Request, command storage.Command) bool {
-	_, err := rq.ProjectLimit(command)
-	return err == nil
 }
 
 // readOutcome reads an object's version and generation from the state after the write. If the version has not changed,
@@ -253,12 +257,15 @@ func (f *prediction) collectDependents(a *applyRequest, after storage.Reader, pk
 		if err != nil || isDeleting {
 			return true, err
 		}
+		if document, err := after.Get(storage.DeploymentKey(key)); err != nil || storage.DeploymentGuards(document).Version != "" {
+			return true, err // a pinned deployment does not change with the latest
+		}
 		f.dependents[pkg] = append(f.dependents[pkg], dependentDeployment{key, stamp.Generation})
 		if len(f.dependents[pkg]) > plans.MaxPackagePlans {
 			f.omitted[pkg]++
 			return true, nil
 		}
-		return true, read(key, plans.WouldNothing, loseObjectsResumeHint(key)) // apply can allow a loss only for the deployments in its files
+		return true, read(key, plans.WouldNothing, plans.LoseObjectsResumeHint(key)) // apply can allow a loss only for the deployments in its files
 	})
 }
 
@@ -277,6 +284,9 @@ func (f *prediction) checkMistakes(rq web.Request, a *applyRequest) error {
 	if a.FromExport {
 		excused = exportedMistakes
 	}
-	f.mistakes, err = refuseFindings(rq, append(findings, found...), excused)
+	if a.OverwriteManualState { // GitOps and import have no --version
+		excused = slices.Concat(excused, surprises)
+	}
+	f.mistakes, err = plans.RefuseFindings(rq, slices.Concat(findings, found, f.findings), excused)
 	return err
 }

@@ -36,6 +36,8 @@ type applyRequest struct {
 	// force and takeOver are the query parameters force and take_over. force stores documents that some checks would
 	// refuse. takeOver lets a deployment replace a stored one with the same key in another package.
 	force, takeOver bool
+	// version is the query parameter version, or "".
+	version string
 }
 
 // objectSource says where an object is in the text of a manifest. For an object of a batch, it holds that object's
@@ -46,6 +48,8 @@ type objectSource struct {
 	// generation and takeOver are copied from the batch's manifest.Document.
 	generation uint64
 	takeOver   bool
+	// isPinnedByFlag means that the query parameter version, and not the document, has named a deployment's pin.
+	isPinnedByFlag bool
 }
 
 func (a *applyRequest) describes(kind, name string) bool {
@@ -91,6 +95,9 @@ func readApplyRequest(rq web.Request, turn *web.DecodeSlot) (*applyRequest, erro
 		err = a.readText(body, format)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := a.readVersion(rq); err != nil {
 		return nil, err
 	}
 	wrong := a.Duplicates()
@@ -143,6 +150,9 @@ func (a *applyRequest) add(m *model.Manifest) {
 	a.functions.Add(*m)
 	if m.Package != nil {
 		a.at["package/"+m.Package.Name] = objectSource{document: m}
+	}
+	for i := range m.Versions {
+		a.at["version/"+m.Versions[i].VersionLabel()] = objectSource{document: m, path: "stored_version"}
 	}
 	for i := range m.Deployments {
 		a.at["deployment/"+m.Deployments[i].Key] = objectSource{document: m, path: fmt.Sprintf("deployments[%d]", i)}
@@ -227,7 +237,7 @@ func mayApply(rq web.Request, a *applyRequest) error {
 		resource access.Resource
 	}{
 		{"clusters", len(a.Clusters), access.Clusters},
-		{"packages", len(a.Packages), access.Packages},
+		{"packages", len(a.Packages) + len(a.Versions), access.Packages},
 		{"deployments", len(a.Deployments) + len(a.Deletions), access.Deployments},
 		{"runtime states", len(a.RuntimeStates), access.RuntimeStates},
 	} {

@@ -17,14 +17,17 @@ import (
 // a deployment's old rollout policy. Otherwise the package shares a part with the updated deployments. If that is still
 // too large, the updated deployments are stored one by one before the package, because they hold the rollout policy.
 // Changed members of rollout groups (deployments that roll out together) always share one part, which also has the
-// package if it changes.
+// package if it changes. Versions come before all that, so that the deployments can pin them.
 func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]storage.Command {
-	if sizeOf(all...) <= plans.MaxAtomicWriteBytes {
+	if plans.SizeOf(all...) <= plans.MaxAtomicWriteBytes {
 		return [][]storage.Command{all}
 	}
-	var pkg, members, updated, others []storage.Command
+	var first, pkg, members, updated, others []storage.Command
+	hasVersions := slices.ContainsFunc(all, isVersion)
 	for i, command := range all {
 		switch _, isPackage := command.(storage.PutPackage); {
+		case isVersion(command), isPackage && hasVersions && outcomeOf(i) == storage.Created:
+			first = append(first, command)
 		case isPackage:
 			pkg = append(pkg, command)
 		case isMember(command) && outcomeOf(i) != storage.Unchanged:
@@ -36,14 +39,19 @@ func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]s
 		}
 	}
 	parts := [][]storage.Command{slices.Concat(pkg, members, updated)}
-	if sizeOf(parts[0]...) > plans.MaxAtomicWriteBytes {
+	if plans.SizeOf(parts[0]...) > plans.MaxAtomicWriteBytes {
 		parts = append(slices.Collect(slices.Chunk(updated, 1)), slices.Concat(pkg, members))
 		if len(pkg) > 0 && outcomeOf(0) == storage.Unchanged {
 			parts = append(parts[:len(parts)-1], pkg, members)
 		}
 	}
 	parts = slices.DeleteFunc(parts, func(part []storage.Command) bool { return len(part) == 0 })
-	return slices.AppendSeq(parts, slices.Chunk(others, 1))
+	return slices.Concat(slices.Collect(slices.Chunk(first, 1)), parts, slices.Collect(slices.Chunk(others, 1)))
+}
+
+func isVersion(command storage.Command) bool {
+	_, is := command.(storage.PutVersion)
+	return is
 }
 
 // isMember reports whether a command stores a member of a group.
@@ -56,7 +64,7 @@ func isMember(command storage.Command) bool {
 // rollout groups and their package do not fit, because they must be stored together.
 func refuseLarge(command storage.Command) error {
 	part, is := command.(storage.Together)
-	if size := sizeOf(part.Commands...); is && size > plans.MaxAtomicWriteBytes {
+	if size := plans.SizeOf(part.Commands...); is && size > plans.MaxAtomicWriteBytes {
 		return web.InvalidField("rollout.group", "a package and the members of its groups that change are stored in one write; that would have %d KiB, and the limit is %d KiB; "+
 			"apply the package and each group separately, as separate releases", (size+1023)>>10, plans.MaxAtomicWriteBytes>>10)
 	}
@@ -64,50 +72,26 @@ func refuseLarge(command storage.Command) error {
 }
 
 // partsOf returns the commands that store a package and its embedded deployments, see inParts.
-func partsOf(cmd storage.PutPackage, embedded []storage.PutDeployment, expected []expectation) ([][]storage.Command, error) {
-	commands := []storage.Command{cmd}
-	for _, c := range embedded {
-		commands = append(commands, c)
-	}
-	parts := inParts(commands, func(i int) storage.Outcome { return expected[i].outcome })
+func partsOf(cmd storage.PutPackage, embedded pinnedWrite, expected []expectation) ([][]storage.Command, error) {
+	parts := inParts(embedded.commands(cmd), func(i int) storage.Outcome { return expected[max(0, i-len(embedded.versions))].outcome })
 	for _, part := range parts {
-		if err := refuseLarge(asOne(part)); err != nil {
+		if err := refuseLarge(plans.AsOne(part)); err != nil {
 			return nil, err
 		}
 	}
 	return parts, nil
 }
 
-// sizeOf estimates the size of writes in the log.
-func sizeOf(commands ...storage.Command) (size int) {
-	for _, command := range commands {
-		switch c := command.(type) {
-		case storage.PutPackage:
-			size += len(c.Document) + len(c.Name) + plans.DocumentOverheadBytes
-		case storage.PutDeployment:
-			size += len(c.Document) + len(c.Key) + plans.DocumentOverheadBytes
-		}
-	}
-	return size
-}
-
-// asOne returns a single command that makes all writes of a part atomically.
-func asOne(part []storage.Command) storage.Command {
-	if len(part) == 1 {
-		return part[0]
-	}
-	return storage.Together{Commands: part}
-}
-
 // storeTogether stores a package and its embedded deployments, see inParts.
-func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre web.Precondition) error {
+func storeTogether(rq web.Request, cmd storage.PutPackage, w pinnedWrite, key string, pre web.Precondition) error {
+	embedded := w.puts
 	// A command with several documents has only one result, and the leader changes the documents again right after the
 	// write. So the outcome for each document comes from a comparison before the write.
 	expected, err := web.Query(rq, func(r storage.Reader) ([]expectation, error) { return expect(r, cmd, embedded) })
 	if err != nil {
 		return err
 	}
-	parts, err := partsOf(cmd, embedded, expected)
+	parts, err := partsOf(cmd, w, expected)
 	if err != nil {
 		return err
 	}
@@ -116,8 +100,10 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		what := ""
 		if d, is := part[0].(storage.PutDeployment); is {
 			what = "deployment " + d.Key
+		} else if v, is := part[0].(storage.PutVersion); is {
+			what = "version " + v.Version
 		}
-		switch last, err = rq.Apply(asOne(part), web.CommandID(key, what)); {
+		switch last, err = rq.Apply(plans.AsOne(part), web.CommandID(key, what)); {
 		case err != nil && i == 0:
 			return pre.TranslateError(err)
 		case err != nil:
@@ -175,6 +161,9 @@ func expect(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDepl
 			return nil, fmt.Errorf("read %s: %w", key, err)
 		}
 		expected[i] = expectation{storage.Unchanged, stamp}
+		if i > 0 {
+			documents[i] = storage.DeploymentGuards(documents[i]).Inherit(storage.DeploymentGuards(user)).Into(documents[i])
+		}
 		if !bytes.Equal(user, documents[i]) || bytes.Contains(system, deletionMark) {
 			expected[i].outcome = storage.Updated
 			expected[i].stamp.Generation++

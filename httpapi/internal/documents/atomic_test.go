@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -51,7 +52,7 @@ func TestPartsKeepAGroupWhole(t *testing.T) {
 			for _, command := range part {
 				own = append(own, web.DocumentNameOf(command))
 			}
-			if refuseLarge(asOne(part)) != nil {
+			if refuseLarge(plans.AsOne(part)) != nil {
 				own = []string{"refused"}
 			}
 			texts = append(texts, strings.Join(own, " "))

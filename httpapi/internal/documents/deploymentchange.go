@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -151,7 +152,7 @@ func (c preparedChange) store(rq web.Request, key, what string, version uint64) 
 	for _, put := range c.puts[1:] {
 		what += fmt.Sprintf(" %s@%d", put.Key, put.IfMatch)
 	}
-	res, err := rq.Apply(asOne(c.commands(version)), web.UpdateCommandID(key, what, version))
+	res, err := rq.Apply(plans.AsOne(c.commands(version)), web.UpdateCommandID(key, what, version))
 	if len(c.members) > 1 { // the result of several writes describes none of them
 		res.ResourceVersion, res.Generation = version, c.members[0].Generation
 		if c.changes[0] {

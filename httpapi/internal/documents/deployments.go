@@ -16,65 +16,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// viewMethods is the value of ?view= that lists a deployment's methods and how to call them.
-const viewMethods = "methods"
-
-// GetDeployment answers GET /api/v1/deployments/{key}.
-func (h *Handlers) GetDeployment(rq web.Request, key string) error {
-	view, err := rq.QueryView(web.ViewFull, web.ViewSummary, web.ViewYAML, viewMethods)
-	if err != nil {
-		return err
-	}
-	switch {
-	case view == viewMethods:
-		return h.AnswerMethods(rq, key)
-	case view != web.ViewFull:
-		return answerView(rq, key, view)
-	case wantsDerivedValues(rq):
-		return answerWithDerivedValues(rq, key)
-	}
-	return answerDocument(rq, "deployment", storage.DeploymentPrefix, key)
-}
-
-// answerView responds with a deployment's summary, or with its desired state as YAML that can be
-// applied.
-func answerView(rq web.Request, key, view string) error {
-	var d model.Deployment
-	found := false
-	if err := rq.Read(func(r storage.Reader) (err error) {
-		d, found, err = web.ReadDeployment(r, key)
-		return err
-	}); err != nil {
-		return err
-	}
-	if !found {
-		return web.DeploymentMissing(key)
-	}
-	rq.SetETag(d.ResourceVersion)
-	if view == web.ViewSummary {
-		return rq.AnswerValue(d.Summary())
-	}
-	return AnswerSpecYAML(rq, d)
-}
-
-// AnswerSpecYAML responds with a deployment's desired state, as YAML.
-func AnswerSpecYAML(rq web.Request, d model.Deployment) error {
-	text, err := SpecYAML(d)
-	if err != nil {
-		return err
-	}
-	return answerYAML(rq, text)
-}
-
-// SpecYAML returns the fields of a deployment that the user wrote, as YAML.
-func SpecYAML(d model.Deployment) ([]byte, error) {
-	members, err := model.EncodeDeployment(d)
-	if err != nil {
-		return nil, fmt.Errorf("encode deployment %q: %w", d.Key, err)
-	}
-	return yamlOf(members)
-}
-
 // PostDeployment creates or replaces a deployment. Existing clients accept only status 200
 // here.
 func PostDeployment(rq web.Request) error {
@@ -122,6 +63,11 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return err
 	}
 	written := manifest.Set{Deployments: []model.Deployment{d}}
+	w, err := newPinnedWrite(rq, nil, written.Deployments)
+	if err != nil {
+		return err
+	}
+	d = written.Deployments[0]
 	if err := plans.ValidateRolloutChecks(rq, written, force); err != nil {
 		return err
 	}
@@ -138,25 +84,22 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 	if err != nil {
 		return err
 	}
-	cmd, err := storage.NewPutDeployment(d, mode, pre.Version)
-	if err != nil {
-		return err
-	}
-	cmd.KeepOwner = !takeOver
-	if err := refuseMistakes(rq, written, cmd); err != nil {
+	cmd := &w.puts[0]
+	cmd.Mode, cmd.IfMatch, cmd.KeepOwner = mode, pre.Version, !takeOver
+	if err := refuseMistakes(rq, written, plans.AsOne(w.commands())); err != nil {
 		return err
 	}
 	if dryRun {
-		return dryRunDeployment(rq, cmd, d, pre)
+		return dryRunDeployment(rq, w, d, pre)
 	}
-	res, err := rq.Apply(cmd, web.CommandID(key, ""))
+	res, err := w.storeOne(rq, web.CommandID(key, ""))
 	if err != nil {
 		return pre.TranslateError(err)
 	}
 	rq.SetETag(res.ResourceVersion)
-	plans.WarnTargets(rq, res.Index, cmd)
+	plans.WarnTargets(rq, res.Index, *cmd)
 	rq.WarnUndefinedFunctions(d)
-	plans.WarnVolumes(rq, res.Index, cmd)
+	plans.WarnVolumes(rq, res.Index, *cmd)
 	answer := deploymentAnswer{id: d.Key, status: web.OutcomeText(res.Outcome), generation: res.Generation}
 	answer.message = "Deployment " + answer.status + " successfully"
 	if wait == 0 {

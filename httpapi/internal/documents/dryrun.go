@@ -2,8 +2,6 @@ package documents
 
 import (
 	"cmp"
-	"fmt"
-	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -19,38 +17,12 @@ func dryRunCommands(rq web.Request, commands []storage.Command, look func(after 
 		return storage.ReadInfo{}, plans.ErrNoPlans()
 	}
 	return rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		after, results, err := applyToOverlay(rq, r, commands)
+		after, results, err := plans.ApplyToOverlay(rq, r, commands)
 		if err != nil {
 			return err
 		}
 		return look(after, results)
 	})
-}
-
-// applyToOverlay runs commands on an overlay of r. It stops at the first rejected command, and returns the
-// results of the earlier ones.
-func applyToOverlay(rq web.Request, r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
-	after := storage.NewOverlay(r)
-	results := make([]storage.Result, 0, len(commands))
-	machine, now := rq.Node.NewMachine(), time.Now()
-	for _, command := range commands {
-		// Any log index works for a dry run, as long as no document has it as its resource version.
-		index := rq.Node.Store.Status().AppliedIndex + uint64(len(results)) + 1
-		projects, err := rq.ProjectLimit(command)
-		if err != nil {
-			return nil, results, err
-		}
-		request := storage.Request{Command: command, From: storage.From{Projects: projects}}
-		applied, _, err := machine.Apply(after, index, 0, []storage.Proposal{{Request: request, At: now}})
-		if err != nil {
-			return nil, results, fmt.Errorf("rehearse %T: %w", command, err)
-		}
-		if err := applied[0].Err(); err != nil {
-			return nil, results, err
-		}
-		results = append(results, applied[0])
-	}
-	return after, results, nil
 }
 
 // wouldWord describes what a write would do, for a dry run.
@@ -64,24 +36,24 @@ func wouldWord(o storage.Outcome) string {
 	return plans.WouldUpdate
 }
 
-// dryRunDeployment responds with the predicted result of storing a deployment with cmd.
-func dryRunDeployment(rq web.Request, cmd storage.PutDeployment, d model.Deployment, pre web.Precondition) error {
-	answer, err := planOf(rq, cmd, pre)
+// dryRunDeployment responds with the predicted result of storing a deployment.
+func dryRunDeployment(rq web.Request, w pinnedWrite, d model.Deployment, pre web.Precondition) error {
+	answer, err := planOf(rq, w, pre)
 	if err != nil {
 		return err
 	}
-	plans.WarnTargets(rq, 0, cmd) // planOf has waited for the clusters
+	plans.WarnTargets(rq, 0, w.puts...) // planOf has waited for the clusters
 	rq.WarnUndefinedFunctions(d)
 	return rq.AnswerLarge(&answer)
 }
 
 // planOf returns the plan for a deployment as it would be stored.
-func planOf(rq web.Request, cmd storage.PutDeployment, pre web.Precondition) (plans.Answer, error) {
+func planOf(rq web.Request, w pinnedWrite, pre web.Precondition) (plans.Answer, error) {
 	var subject plans.Subject
-	info, err := dryRunCommands(rq, []storage.Command{cmd}, func(after storage.Reader, results []storage.Result) error {
+	info, err := dryRunCommands(rq, w.commands(), func(after storage.Reader, results []storage.Result) error {
 		var err error
-		subject, err = plans.ReadSubject(after, cmd.Key)
-		subject.Would, subject.LoseObjectsHint = wouldWord(results[0].Outcome), loseObjectsApplyHint
+		subject, err = plans.ReadSubject(after, w.puts[0].Key)
+		subject.Would, subject.LoseObjectsHint = wouldWord(results[len(results)-1].Outcome), loseObjectsApplyHint
 		return err
 	})
 	if err != nil {
@@ -108,11 +80,8 @@ type packagePlan struct {
 
 // dryRunPackage responds with the predicted result of storing a package and its embedded
 // deployments.
-func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, pre web.Precondition) error {
-	commands := []storage.Command{cmd}
-	for _, c := range embedded {
-		commands = append(commands, c)
-	}
+func dryRunPackage(rq web.Request, cmd storage.PutPackage, w pinnedWrite, pre web.Precondition) error {
+	commands, embedded := w.commands(cmd), w.puts
 	answer := packagePlan{ID: cmd.Name, Deployments: []plans.DeploymentPlan{}, Plans: []plans.Answer{}}
 	would := map[string]string{}
 	var subjects []plans.Subject
@@ -121,10 +90,10 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		if err != nil {
 			return err
 		}
-		if _, err := partsOf(cmd, embedded, expected); err != nil {
+		if _, err := partsOf(cmd, w, expected); err != nil {
 			return err
 		}
-		after, _, err := applyToOverlay(rq, r, []storage.Command{asOne(commands)})
+		after, _, err := plans.ApplyToOverlay(rq, r, []storage.Command{plans.AsOne(commands)})
 		if err != nil {
 			return err
 		}
@@ -158,7 +127,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		_, isEmbedded := would[subject.Deployment.Key]
 		subject.LoseObjectsHint = loseObjectsApplyHint
 		if !isEmbedded {
-			subject.LoseObjectsHint = loseObjectsResumeHint(subject.Deployment.Key) // apply can allow it only for the deployments in its files
+			subject.LoseObjectsHint = plans.LoseObjectsResumeHint(subject.Deployment.Key) // apply can allow it only for the deployments in its files
 		}
 		planned, err := plans.Make(rq, subject, isEmbedded)
 		if err != nil {
@@ -205,9 +174,3 @@ func GetDeploymentPlan(rq web.Request, key string) error {
 // loseObjectsApplyHint is the command to suggest if a deployment's new file would make it lose its stored objects. The
 // flag confirms that loss.
 const loseObjectsApplyHint = "oprc-pm apply -f FILE --lose-objects"
-
-// loseObjectsResumeHint tells a user how to allow the loss of objects for a change that is not applied from the
-// deployment's own file.
-func loseObjectsResumeHint(key string) string {
-	return "make the change, then oprc-pm rollout resume " + key + " --lose-objects"
-}

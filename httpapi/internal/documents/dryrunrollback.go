@@ -27,7 +27,7 @@ func DryRunRollback(rq web.Request, change groupChange, to *[]plans.Rollback) er
 		all := plans.NewSubjectReader(after)
 		for i := 0; i < len(subjects) && err == nil; i++ {
 			subjects[i], err = all.Read(c.members[i].Key)
-			subjects[i].Would, subjects[i].LoseObjectsHint = wouldWord(results[i].Outcome), loseObjectsResumeHint(c.members[i].Key)
+			subjects[i].Would, subjects[i].LoseObjectsHint = wouldWord(results[i].Outcome), plans.LoseObjectsResumeHint(c.members[i].Key)
 		}
 		return err
 	})

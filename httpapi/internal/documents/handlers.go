@@ -1,18 +1,14 @@
-// Package documents serves the routes that read and write what users declare: packages, deployments and runtime states.
+// Package documents serves the routes that write what users declare: packages, deployments and runtime states.
 // They are written one at a time, or many at once with apply. It also serves dry runs, and rehearsals, which simulate
 // the rollout of a change.
 package documents
 
 import (
 	"sync"
-
-	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
 // Handlers holds the state that this package's routes share.
 type Handlers struct {
-	// AnswerMethods responds to GET of a deployment with ?view=methods. Package classes implements it.
-	AnswerMethods func(rq web.Request, key string) error
 	// rehearsing is held while this node runs a rehearsal (a simulated rollout), so that only one runs at a time.
 	rehearsing sync.Mutex
 }

@@ -1,52 +1,25 @@
 package documents
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 var (
-	// contentMistakes are the kinds of likely mistakes in the values of known fields.
-	contentMistakes = []string{manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters, manifest.MistakeMemory}
-	// ownMistakes are the kinds of likely mistakes that are visible in the documents alone. All other kinds are
-	// conflicts with the stored state.
-	ownMistakes = append([]string{manifest.MistakeField}, contentMistakes...)
 	// exportedMistakes are the kinds of likely mistakes that are tolerated in documents from an export. The control
 	// plane that they come from may already have had these mistakes, and refusing them would block a recovery.
-	exportedMistakes = append([]string{manifest.MistakeCollection}, contentMistakes...)
+	exportedMistakes = append([]string{manifest.MistakeCollection, manifest.MistakeConstraint}, plans.ContentMistakes...)
+	// surprises are the kinds of likely mistakes that only an apply without a version is refused for.
+	surprises = []string{manifest.MistakeFollowers, manifest.MistakePinned, manifest.MistakeUnpinned}
 	// platformMistakes are the kinds of likely mistakes that are accepted from the platform's clients, because those
 	// clients can't send the parameter that allows a mistake.
-	platformMistakes = append([]string{manifest.MistakeCheck, manifest.MistakeRolledBack}, contentMistakes...)
+	platformMistakes = append([]string{manifest.MistakeCheck, manifest.MistakeRolledBack}, plans.ContentMistakes...)
 )
-
-// refuseFindings refuses the likely mistakes that are new, that the request does not allow, and whose kind is not in
-// excused. It returns warnings for the other mistakes.
-func refuseFindings(rq web.Request, findings []plans.Finding, excused []string) (warnings []model.Problem, _ error) {
-	allowed, code := web.AllowedMistakes(rq), model.CodeConflict
-	caller := rq.Authorization().Caller
-	var refused []model.Mistake
-	for _, f := range findings {
-		switch {
-		case f.HarmsOtherProject && caller != nil && !caller.Rights.Has(access.Access, access.Write):
-			return nil, model.Errorf(model.CodeConflict, "%s\nNothing was changed. Only an admin of all projects may allow that", f.Message)
-		case !f.IsStored && !allowed.Has(f.Mistake) && !slices.Contains(excused, f.Kind):
-			refused = append(refused, f.Mistake)
-			if slices.Contains(ownMistakes, f.Kind) {
-				code = model.CodeInvalid
-			}
-		case f.Warning.Message != "":
-			warnings = append(warnings, f.Warning)
-		}
-	}
-	return warnings, allowed.Refuse(code, refused...)
-}
 
 // refuseMistakes checks the write of one package or deployment for likely mistakes, and refuses it or adds warnings.
 // command is the command that would make the write.
@@ -73,7 +46,7 @@ func refuseMistakes(rq web.Request, written manifest.Set, command storage.Comman
 	if isFromPlatform(rq) {
 		excused = platformMistakes
 	}
-	warnings, err := refuseFindings(rq, findings, excused)
+	warnings, err := plans.RefuseFindings(rq, findings, excused)
 	for _, w := range warnings[:min(len(warnings), web.MaxWarnings)] {
 		rq.Warn(strings.ReplaceAll(w.String(), `"`, "'")) // a header can't contain double quotes
 	}
@@ -92,7 +65,7 @@ func subjectsAfter(rq web.Request, written manifest.Set, command storage.Command
 		}
 		subjects = map[string]plans.Subject{}
 		_, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(r storage.Reader) error {
-			after, _, rejection := applyToOverlay(rq, r, []storage.Command{command})
+			after, _, rejection := plans.ApplyToOverlay(rq, r, []storage.Command{command})
 			all := plans.NewSubjectReader(after)
 			for i := 0; rejection == nil && i < len(written.Deployments); i++ {
 				subject, err := all.Read(written.Deployments[i].Key)

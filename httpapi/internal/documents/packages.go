@@ -13,18 +13,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// GetPackage answers GET /api/v1/packages/{name}.
-func GetPackage(rq web.Request, name string) error {
-	view, err := rq.QueryView(web.ViewFull, web.ViewYAML)
-	if err != nil {
-		return err
-	}
-	if view == web.ViewYAML {
-		return answerPackageYAML(rq, name)
-	}
-	return answerDocument(rq, "package", storage.PackagePrefix, name)
-}
-
 // CreatePackage answers POST /api/v1/packages.
 func CreatePackage(rq web.Request) error {
 	return storePackage(rq, "", storage.Create)
@@ -76,6 +64,13 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	}
 	rq.WarnFunctionMistakes(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
 	rq.WarnIneffective(pkg.Ineffective())
+	isDeployed := q.applyDeployments && len(pkg.Deployments) > 0 || mayBeDeployed(rq, pkg.Name)
+	if isDeployed {
+		if pkg.Disabled, err = keptDisabled(rq, pkg); err != nil {
+			return err
+		}
+	}
+	warnOfConstraints(rq, &pkg)
 	deployments := pkg.Deployments
 	pkg.Deployments = nil
 	cmd, err := storage.NewPutPackage(pkg, mode, pre.Version)
@@ -83,12 +78,12 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 		return err
 	}
 	cmd.Force = q.force
-	var commands []storage.PutDeployment
+	var commands pinnedWrite
 	var embedded []model.Deployment
 	switch {
 	case q.applyDeployments:
 		embedded = deployments
-		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, q.takeOver); err != nil {
+		if commands, err = embeddedDeployments(rq, pkg, deployments, q.takeOver); err != nil {
 			return err
 		}
 		if err := plans.ValidateRolloutChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: embedded}, q.force); err != nil {
@@ -98,13 +93,15 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	case len(deployments) > 0 && !q.namesApplyDeployments:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
-	if err := checkPackageWrite(rq, &pkg, embedded, cmd, commands); err != nil {
-		return err
+	if isDeployed || !manifest.HasNoFunctionMistakes(&pkg) {
+		if err := checkPackageWrite(rq, &pkg, embedded, cmd, commands); err != nil {
+			return err
+		}
 	}
 	if q.dryRun {
 		return dryRunPackage(rq, cmd, commands, pre)
 	}
-	if len(commands) > 0 {
+	if len(commands.puts) > 0 {
 		return storeTogether(rq, cmd, commands, key, pre)
 	}
 	res, err := rq.Apply(cmd, web.CommandID(key, ""))
@@ -141,22 +138,13 @@ func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
 }
 
 // checkPackageWrite checks the rollout groups (deployments that roll out together) that the write of a package and its
-// embedded deployments affects. It also checks the documents for likely mistakes. Both checks are skipped if the
-// package has no deployments, embedded or stored, and its functions show no mistake. Finding that out costs one short
-// read.
-func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.Deployment, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
-	if len(deployments) == 0 && manifest.HasNoFunctionMistakes(pkg) && !mayBeDeployed(rq, cmd.Name) {
-		return nil
-	}
+// embedded deployments affects. It also checks the documents for likely mistakes.
+func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.Deployment, cmd storage.PutPackage, embedded pinnedWrite) error {
 	written := manifest.Set{Packages: []model.Package{*pkg}, Deployments: deployments}
 	if err := plans.CheckGroups(rq, written); err != nil {
 		return err
 	}
-	commands := []storage.Command{cmd}
-	for _, c := range embedded {
-		commands = append(commands, c)
-	}
-	return refuseMistakes(rq, written, asOne(commands))
+	return refuseMistakes(rq, written, plans.AsOne(embedded.commands(cmd)))
 }
 
 // mayBeDeployed reports whether this node's copy of the state, which may be stale, has a deployment of the package. It
@@ -173,27 +161,27 @@ func mayBeDeployed(rq web.Request, pkg string) (found bool) {
 
 // embeddedDeployments builds the commands for a package's embedded deployments, before anything is
 // stored.
-func embeddedDeployments(rq web.Request, pkg string, deployments []model.Deployment, takeOver bool) ([]storage.PutDeployment, error) {
-	commands := make([]storage.PutDeployment, len(deployments))
+func embeddedDeployments(rq web.Request, pkg model.Package, deployments []model.Deployment, takeOver bool) (pinnedWrite, error) {
 	for i := range deployments {
 		d := &deployments[i]
 		if d.PackageName == "" {
-			d.PackageName = pkg
+			d.PackageName = pkg.Name
 		}
-		if d.PackageName != pkg {
-			return nil, web.InvalidField(fmt.Sprintf("deployments[%d].package_name", i), "is %q, but the package is %q", d.PackageName, pkg)
+		if d.PackageName != pkg.Name {
+			return pinnedWrite{}, web.InvalidField(fmt.Sprintf("deployments[%d].package_name", i), "is %q, but the package is %q", d.PackageName, pkg.Name)
 		}
 		if err := keepPinnedClass(rq, d); err != nil {
-			return nil, err
+			return pinnedWrite{}, err
 		}
-		cmd, err := storage.NewPutDeployment(*d, 0, 0)
-		if err != nil {
-			return nil, err
-		}
-		cmd.KeepOwner = !takeOver
-		commands[i] = cmd
 	}
-	return commands, nil
+	if len(deployments) == 0 {
+		return pinnedWrite{}, nil
+	}
+	w, err := newPinnedWrite(rq, []model.Package{pkg}, deployments)
+	for i := range w.puts {
+		w.puts[i].KeepOwner = !takeOver
+	}
+	return w, err
 }
 
 // storedDeployment is an embedded deployment in the response to a package write.

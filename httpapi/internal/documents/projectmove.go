@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -63,7 +64,7 @@ func dryRunMove(rq web.Request, command storage.MovePackages, answer model.Proje
 		return model.Errorf(model.CodeUnavailable, "this node does not support dry runs")
 	}
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		_, results, err := applyToOverlay(rq, r, []storage.Command{command})
+		_, results, err := plans.ApplyToOverlay(rq, r, []storage.Command{command})
 		if err != nil {
 			return err
 		}

@@ -6,11 +6,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// GetRuntimeState answers GET /api/v1/runtime-states/{key}.
-func GetRuntimeState(rq web.Request, key string) error {
-	return answerDocument(rq, "runtime state", storage.RuntimeStatePrefix, key)
-}
-
 // PutRuntimeState answers PUT /api/v1/runtime-states/{key}.
 func PutRuntimeState(rq web.Request, name string) error {
 	key, pre, err := rq.WriteOptions()
@@ -42,13 +37,4 @@ func PutRuntimeState(rq web.Request, name string) error {
 	word := web.OutcomeText(res.Outcome)
 	body := AppendOutcome(nil, name, word, "Runtime state "+word+" successfully")
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), append(body, '}', '\n'))
-}
-
-// ListRuntimeStates answers GET /api/v1/runtime-states.
-func ListRuntimeStates(rq web.Request) error {
-	return rq.AnswerList(web.Listing{
-		Scan: func(r storage.Reader, from string, visit storage.Visit) error {
-			return storage.ListRuntimeStates(r, from, visit)
-		},
-	})
 }

@@ -50,6 +50,9 @@ func storeCluster(rq web.Request, inPath string, mode storage.PutMode) error {
 	rq.SetAuditCluster(c.Name)
 	rq.WarnIneffective(c.Ineffective())
 	c.ManagedBy = model.ManagedByAPI
+	if c.Protected != nil && !*c.Protected && !web.MayUseVersions(rq) { // false must not raise the format of the state
+		c.Protected = nil
+	}
 	id := web.CommandID(key, "")
 	if mode != storage.Create {
 		asked := pre.Version
@@ -154,6 +157,20 @@ func CordonCluster(rq web.Request) error {
 // UncordonCluster answers POST /api/v1/clusters/{name}/uncordon.
 func UncordonCluster(rq web.Request) error {
 	return changeCluster(rq, "uncordoned", func(c *model.Cluster) { c.Cordoned, c.Draining = false, false })
+}
+
+// ProtectCluster answers POST /api/v1/clusters/{name}/protect.
+func ProtectCluster(rq web.Request) error {
+	return changeCluster(rq, "protected", func(c *model.Cluster) { c.Protected = new(true) })
+}
+
+// UnprotectCluster answers POST /api/v1/clusters/{name}/unprotect.
+func UnprotectCluster(rq web.Request) error {
+	return changeCluster(rq, "unprotected", func(c *model.Cluster) {
+		if c.IsProtected() { // otherwise the write must not raise the format of the state
+			c.Protected = new(false)
+		}
+	})
 }
 
 // DrainCluster answers POST /api/v1/clusters/{name}/drain.

@@ -97,6 +97,9 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 			c.Environments = append(c.Environments, environment)
 		}
 	}
+	if asked.Protected {
+		c.Protected = new(true)
+	}
 	site := c
 	site.Window = cmp.Or(asked.Window, c.Window)
 	site.UseAgent(namespace)

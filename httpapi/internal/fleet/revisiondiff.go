@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/catalogue"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -62,7 +62,7 @@ func DiffRevisions(rq web.Request, key string) error {
 
 // revisionText returns a revision's deployment as YAML, followed by its class if withClass is true.
 func revisionText(r model.Revision, withClass bool) ([]byte, error) {
-	text, err := documents.SpecYAML(r.Deployment)
+	text, err := catalogue.SpecYAML(r.Deployment)
 	if err != nil || !withClass {
 		return text, err
 	}

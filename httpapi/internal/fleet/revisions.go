@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/catalogue"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -81,7 +81,7 @@ func GetRevision(rq web.Request, key string) error {
 		if err := json.Unmarshal(record, &revision); err != nil {
 			return fmt.Errorf("read revision %d of %q: %w", number, key, err)
 		}
-		return documents.AnswerSpecYAML(rq, revision.Deployment)
+		return catalogue.AnswerSpecYAML(rq, revision.Deployment)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, append(record, '\n'))
 }

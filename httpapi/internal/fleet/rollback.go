@@ -90,6 +90,9 @@ func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed
 	if err == nil && wanted == 0 {
 		err = g.refuseSecondRollback(number, allowed)
 	}
+	if err == nil && wanted == 0 {
+		err = g.refuseEmptyPromotion(number)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -111,6 +114,9 @@ func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed
 		returns[i].RestoredDocument, units = targets[i].moved, append(units, subject.RecordedUnits...)
 	}
 	returns[0].Notice = g.rollbackWarning(number, units)
+	if at := slices.IndexFunc(targets, func(t target) bool { return t.forbidden != "" }); at >= 0 {
+		returns[0].Notice = fmt.Sprintf("revision %d names cluster %s, which is protected now, so deployment %s keeps its present placement", number, targets[at].forbidden, g[at].Key)
+	}
 	return returns, g.restore(targets)
 }
 
@@ -127,6 +133,8 @@ type target struct {
 	// moved is set if the rollback keeps the deployment's current selection of sites, and that selection differs from
 	// the revision's. It is then the revision's deployment document with the current selection. Otherwise it is nil.
 	moved *model.Deployment
+	// forbidden is a cluster that the revision names, and that the deployment may no longer use.
+	forbidden string
 }
 
 // targetOf returns the revision that this member is rolled back to, or an error if that revision can't run.
@@ -151,6 +159,10 @@ func (m member) targetOf(rq web.Request, r storage.Reader, subject plans.Subject
 	if moved := atTodaysSites(rq.Node, r, subject, m.history, to.Revision); !reflect.DeepEqual(moved.Deployment, to.Deployment) {
 		to.Revision, to.moved = moved, &moved.Deployment
 	}
+	to.Revision, to.forbidden = rollout.WithAllowedPlacement(to.Revision, m.Deployment, storedClusters(r))
+	if to.forbidden != "" {
+		to.moved = new(to.Deployment)
+	}
 	return to, nil
 }
 
@@ -161,17 +173,22 @@ func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.
 	if !s.Deployment.Everywhere() || node.PlanInput == nil {
 		return to
 	}
-	moved := h.WithCurrentSites(to, &s.Deployment, func(name string) model.Cluster {
-		document, _ := r.Get(storage.ClusterKey(name)) // the name may be that of an environment
-		cluster, _ := model.ParseCluster(document)
-		return cluster
-	})
+	moved := h.WithCurrentSites(to, &s.Deployment, storedClusters(r))
 	s.Deployment = moved.Restore(&s.Deployment)
 	in := plans.Input(node, s)
 	if made, err := plan.Make(in); err != nil || plans.MergeWithUnits(made, s, in.Clusters).DropsSites {
 		return to
 	}
 	return moved
+}
+
+// storedClusters returns a function that reads a cluster, or returns the zero value for the name of an environment.
+func storedClusters(r storage.Reader) func(name string) model.Cluster {
+	return func(name string) model.Cluster {
+		document, _ := r.Get(storage.ClusterKey(name))
+		cluster, _ := model.ParseCluster(document)
+		return cluster
+	}
 }
 
 // restore overwrites each member's document, in memory, with the member's target revision. If the rollback would change
@@ -207,7 +224,15 @@ func (m member) hasContentOf(to target) (bool, error) {
 	if to.Withdrawn || m.IsWithdrawn() {
 		return to.Withdrawn == m.IsWithdrawn(), nil
 	}
-	same, err := sameDocument(*m.Deployment, to.Deployment.WithPolicyOf(m.Deployment))
+	restored := to.Deployment.WithPolicyOf(m.Deployment)
+	if restored.PackageVersion != "" { // the pin stands for the class and the functions
+		restored.Functions = []model.FunctionDeploymentSpec{}
+		return sameDocument(*m.Deployment, restored)
+	}
+	if m.PinnedClass() != nil {
+		restored.PackageVersion = m.PackageVersion
+	}
+	same, err := sameDocument(*m.Deployment, restored)
 	class, _ := m.ClassIn(to.pkg)
 	return same && to.Runs(class), err
 }

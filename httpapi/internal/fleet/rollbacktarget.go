@@ -53,6 +53,17 @@ func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error 
 	return allowed.Refuse(model.CodeConflict, model.Mistake{Kind: model.MistakeUndo, Subject: g[0].Key, Message: text})
 }
 
+// refuseEmptyPromotion guards against an undo of a promotion that has changed nothing here. Such a promotion starts no
+// revision, so the undo would take back the release before it.
+func (g group) refuseEmptyPromotion(target uint64) error {
+	newest := g[0].part(g.newest())
+	if !newest.Repinned || newest.GoodSince == nil || g[0].PinnedTo() != 0 || newest.PackageVersion != g[0].Pin() {
+		return nil
+	}
+	return model.Errorf(model.CodeConflict, "version %s has changed nothing in %s, so an undo would go further back, to revision %d; if you mean that, run oprc-pm rollout undo %s --to-revision %[3]d",
+		newest.PackageVersion, g, target, shell.Quote(g[0].Key))
+}
+
 // wasRolledBackByLeader reports whether the member is pinned to an earlier revision because the leader rolled it back
 // automatically.
 func (m member) wasRolledBackByLeader() bool {

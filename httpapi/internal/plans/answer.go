@@ -67,6 +67,9 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 		answer.show(rolled.preview())
 		answer.unaffected = s.Would == WouldNothing && (s.Deployment.PinnedClass() != nil || s.NewestRevision != nil && s.NewestRevision.IsPlannedAs(made.Template, made.ClassSpec))
 		answer.Undone = s.undone(&made, rolled)
+		if text := s.interimWarning(rolled.whole.Clusters); text != "" {
+			answer.Warning = strings.TrimPrefix(answer.Warning+"; "+text, "; ")
+		}
 		if len(made.UnitsAtStake) > 0 {
 			answer.Waits, answer.Ways = made.ObjectLossText(), made.ObjectLossOptions(s.LoseObjectsHint, checked.oldClaim)
 		}

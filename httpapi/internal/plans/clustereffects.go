@@ -31,6 +31,7 @@ func EffectsOf(r storage.Reader, after model.Cluster) (model.ClusterEffects, err
 	if err != nil {
 		return effects, err
 	}
+	after.InheritProtection(&before)
 	was, is := model.WindowOf(before.Window).IsFrozen(), model.WindowOf(after.Window).IsFrozen()
 	effects.BeginsFreeze, effects.EndsFreeze = is && !was, was && !is
 	effects.Comes, effects.Leaves, err = movesOf(r, &before, &after)
@@ -41,7 +42,8 @@ func EffectsOf(r storage.Reader, after model.Cluster) (model.ClusterEffects, err
 // deployments that leave it.
 func movesOf(r storage.Reader, before, after *model.Cluster) (comes []string, leaves []model.Departure, _ error) {
 	isReselected := !maps.Equal(before.Labels, after.Labels) || !slices.Equal(before.Environments, after.Environments)
-	if !isReselected && before.Draining == after.Draining && isOpen(before) == isOpen(after) {
+	admitsSame := isOpen(before) == isOpen(after) && before.IsProtected() == after.IsProtected()
+	if !isReselected && before.Draining == after.Draining && admitsSame {
 		return nil, nil, nil
 	}
 	hasUnit := map[string]bool{}
@@ -83,13 +85,14 @@ func placementOf(key string, document []byte) (model.Deployment, error) {
 		VolumeClaim         string                `json:"volume_claim"`
 		TargetEnvs          []string              `json:"target_envs"`
 		AvailableEnvs       []string              `json:"available_envs"`
+		Protected           *bool                 `json:"protected"`
 		Placement           *model.Placement      `json:"placement"`
 		Rollout             *model.Rollout        `json:"rollout"`
 	}
 	err := storage.DecodeFields(document, &d)
 	return model.Deployment{
 		DeploymentObserved: model.DeploymentObserved{DeletionRequestedAt: d.DeletionRequestedAt, PlacedOn: d.PlacedOn, VolumeClaim: d.VolumeClaim},
-		Key:                key, TargetEnvs: d.TargetEnvs, AvailableEnvs: d.AvailableEnvs, Placement: d.Placement, Rollout: d.Rollout,
+		Key:                key, TargetEnvs: d.TargetEnvs, AvailableEnvs: d.AvailableEnvs, Placement: d.Placement, Rollout: d.Rollout, Protected: d.Protected,
 	}, err
 }
 
@@ -109,7 +112,7 @@ func mayStay(d *model.Deployment, c *model.Cluster) bool {
 		return len(envs) == 0 || slices.ContainsFunc(envs, func(env string) bool { return env == c.Name || slices.Contains(c.Environments, env) })
 	}
 	switch {
-	case !plan.FitsLabels(d.Placement, c.Labels):
+	case !plan.FitsLabels(d.Placement, c.Labels), c.IsProtected() && !d.IsProtected():
 		return false
 	case d.Everywhere():
 		return !c.Draining && isAmong(d.TargetEnvs) && isAmong(d.AvailableEnvs)

@@ -32,7 +32,7 @@ type Review struct {
 	written  map[string]*model.Deployment
 	findings []Finding
 	// unpinned covers the deployments that a rollback has pinned to an earlier revision, and whose pin this write
-	// removes. It maps each key to that revision.
+	// removes. It maps each key to that revision. A deployment that gets another version is in it too, perhaps with 0.
 	unpinned map[string]uint64
 	// arriving lists the deployments that the write may bring to a new cluster, or give a new collection.
 	arriving []arrival
@@ -109,7 +109,8 @@ func (v *Review) readDeployment(r storage.Reader, d *model.Deployment) (err erro
 	if before.Key == "" && d.SeveralClusters() {
 		v.copied = append(v.copied, d.Key)
 	}
-	if before.PinnedTo() != 0 && d.PinnedTo() == 0 {
+	isRepinned := before.Key != "" && d.Pin() != "" && d.Pin() != before.Pin()
+	if d.PinnedTo() == 0 && (before.PinnedTo() != 0 || isRepinned) {
 		v.unpinned[d.Key] = before.PinnedTo()
 	}
 	if !isUnchanged && mayArrive(&before, d) {
@@ -200,7 +201,7 @@ func (v *Review) findRereleases(rq web.Request, after func(key string) (Subject,
 	for i := range v.write.Set.Deployments {
 		d := &v.write.Set.Deployments[i]
 		group := d.PackageName + "/" + d.Group()
-		if v.unpinned[d.Key] == 0 || d.Group() != "" && slices.Contains(groups, group) {
+		if _, isUnpinned := v.unpinned[d.Key]; !isUnpinned || d.Group() != "" && slices.Contains(groups, group) {
 			continue
 		}
 		s, err := after(d.Key)
@@ -231,16 +232,24 @@ func rereleasedRevision(rq web.Request, s Subject, pinned uint64) (uint64, error
 		return 0, nil
 	}
 	answer, err := Make(rq, s, false)
-	if err != nil || answer.Undone != 0 || s.NewestRevision == nil || s.NewestRevision.IsReturn() || s.Deployment.Group() != "" {
-		return answer.Undone, err
+	if err != nil {
+		return 0, err
+	}
+	return s.RolledBackRevision(rq.Node, answer, pinned), nil
+}
+
+// RolledBackRevision is rereleasedRevision for a deployment whose plan is known.
+func (s *Subject) RolledBackRevision(node *web.Node, answer Answer, pinned uint64) uint64 {
+	if answer.Undone != 0 || s.NewestRevision == nil || s.NewestRevision.IsReturn() || s.Deployment.Group() != "" {
+		return answer.Undone
 	}
 	// The leader has not processed the rollback yet, so the newest revision is still the one that the rollback undoes.
-	drafted, good := s.draft(rq.Node, false), s.history.Find(pinned)
+	drafted, good := s.draft(node, false), s.history.Find(pinned)
 	isPlanned := func(r *model.Revision) bool { return r.IsPlannedAs(drafted.made.Template, drafted.made.ClassSpec) }
 	if drafted.err == nil && good != nil && isPlanned(s.NewestRevision) && !isPlanned(good) {
-		return s.NewestRevision.Revision, nil
+		return s.NewestRevision.Revision
 	}
-	return 0, nil
+	return 0
 }
 
 // Functions returns the functions that the deployment runs, without its overrides for single environments.

@@ -25,7 +25,11 @@ func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) r
 	windows := map[string]*model.Window{}
 	return rollout.DeploymentInput{
 		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: cmp.Or(made, &plan.Plan{}).Placed, Units: s.RecordedUnits, StoredUnits: s.RecordedUnits,
-		Now:      time.Now(),
+		Now: time.Now(), Providers: s.describeProviders(node),
+		Cluster: func(name string) model.Cluster {
+			info, _ := node.Clusters.Cluster(name)
+			return model.Cluster{Name: name, Protected: &info.Protected}
+		},
 		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
 		PlanGood: func(good model.Revision) (plan.Plan, error) {
 			again, err := plan.MakeForRevision(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ func ValidateRolloutChecks(rq web.Request, set manifest.Set, force bool) error {
 	}
 	var problems []model.Problem
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		if problems, err = pinnedCheckProblems(r, &set); err != nil {
+			return err
+		}
 		for i := range set.Deployments {
 			d := &set.Deployments[i]
 			pkg, err := r.Get(storage.PackageKey(d.PackageName))
@@ -33,7 +37,8 @@ func ValidateRolloutChecks(rq web.Request, set manifest.Set, force bool) error {
 				d.Project = storage.ProjectOf(pkg)
 			}
 		}
-		problems, err = set.CheckProblems(context.Background(), web.StoredDocuments{Reader: r})
+		ofFollowers, err := set.CheckProblems(context.Background(), web.StoredDocuments{Reader: r})
+		problems = append(problems, ofFollowers...)
 		return err
 	})
 	if err == nil && !force {
@@ -43,6 +48,37 @@ func ValidateRolloutChecks(rq web.Request, set manifest.Set, force bool) error {
 		err = CheckCollections(rq, &set.Deployments[i], set.Deployments[i].Collections()[0])
 	}
 	return err
+}
+
+// pinnedCheckProblems is manifest.Set.CheckProblems for the deployments that will be pinned. It gives each deployment
+// in set its stored pin.
+func pinnedCheckProblems(r storage.Reader, set *manifest.Set) (problems []model.Problem, _ error) {
+	for i := range set.Deployments {
+		d := &set.Deployments[i]
+		stored, _, err := web.ReadDeployment(r, d.Key)
+		if err != nil {
+			return nil, err
+		}
+		if d.PackageVersion != model.Latest {
+			d.Inherit(&stored)
+		}
+		if d.Pin() == "" {
+			continue
+		}
+		version, err := storage.DecodePackageFor(r, d)
+		if err != nil {
+			return nil, err
+		}
+		written := slices.Concat(set.Versions, set.Packages)
+		if at := slices.IndexFunc(written, func(p model.Package) bool { return p.Name == d.PackageName && p.VersionName() == d.Pin() }); version == nil && at >= 0 {
+			version = &written[at]
+		}
+		if problem := d.CheckProblem(cmp.Or(version, &model.Package{})); problem != nil {
+			problem.Path = "deployment/" + d.Key + ": " + problem.Path
+			problems = append(problems, *problem)
+		}
+	}
+	return problems, nil
 }
 
 // checkMark is the JSON text that the document of each deployment with a rollout check contains.
@@ -70,7 +106,7 @@ func brokenCheck(r storage.Reader, key string, after *model.Package) (*model.Pro
 		return nil, err
 	}
 	d, err := model.ParseDeployment(bytes.Clone(document))
-	if err != nil || d.DeletionRequestedAt != nil {
+	if err != nil || d.DeletionRequestedAt != nil || d.PackageVersion != "" {
 		return nil, err
 	}
 	before, err := storage.DecodePackageFor(r, &d)

@@ -46,6 +46,8 @@ type Subject struct {
 	// OtherMembers holds the other members of the deployment's group (deployments that share one rollout), sorted by
 	// key.
 	OtherMembers []Subject
+	// providers are the deployments of the packages whose versions the deployment constrains.
+	providers []Subject
 	// shared is the cache of the deployment's group. It is set only for a member of a group that was read by a
 	// SubjectReader.
 	shared *groupCache
@@ -102,6 +104,16 @@ func (all SubjectReader) Read(key string) (Subject, error) {
 
 // readAlone is like ReadSubject, but does not read the other members of the deployment's group.
 func readAlone(r storage.Reader, key string) (Subject, error) {
+	s, err := readOwn(r, key)
+	if err != nil {
+		return s, err
+	}
+	err = s.readProviders(r)
+	return s, err
+}
+
+// readOwn reads what is stored about one deployment, and its package.
+func readOwn(r storage.Reader, key string) (Subject, error) {
 	var s Subject
 	d, err := web.ExistingDeployment(r, key)
 	if err != nil {

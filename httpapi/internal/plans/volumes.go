@@ -159,7 +159,7 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 	for _, d := range stored {
 		var subject Subject
 		_, err := rq.ViewWithoutHeaders(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
-			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
+			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class, PackageVersion: storage.DeploymentGuards(d.Document).Version})
 			isMarked := slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) })
 			if isMarked || pkg != nil && (hasVolumesOrModules(pkg) || mayLackFunction(d, pkg) || mayHaveDefaultVolume(rq.Node, d, pkg)) {
 				subject, err = readAlone(r, d.Key)

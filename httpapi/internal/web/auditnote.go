@@ -106,6 +106,8 @@ func appendStored(stored []string, command storage.Command) []string {
 	switch c := command.(type) {
 	case storage.PutPackage:
 		return append(stored, "package/"+c.Name)
+	case storage.PutVersion:
+		return append(stored, "version/"+c.Package+"@"+c.Version)
 	case storage.PutDeployment, storage.TakeOver:
 		return append(stored, "deployment/"+DocumentNameOf(c))
 	case storage.PutCluster:
@@ -167,6 +169,8 @@ func DocumentNameOf(command storage.Command) string {
 	case storage.UpdateRuntimeState:
 		return c.Key
 	case storage.PutScript:
+		return c.Package
+	case storage.PutVersion:
 		return c.Package
 	case storage.PutAccess:
 		if len(c.Records) > 0 {

@@ -32,12 +32,18 @@ func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 		return from
 	}
 	from.RequestID = rq.ID()
+	from.Promotion, _ = rq.Ctx.UserValue(promotionKey{}).(string)
 	if rq.Span == nil {
 		// Pass on unsampled traces too: a CRM that gets no trace context starts its own trace.
 		from.TraceParent = tracing.SanitizeTraceParent(string(rq.Ctx.Request.Header.Peek(HeaderTraceParent)))
 	}
 	return from
 }
+
+type promotionKey struct{}
+
+// SetPromotion marks the request as a promotion. note becomes the storage.From.Promotion of its commands.
+func SetPromotion(rq Request, note string) { rq.Ctx.SetUserValue(promotionKey{}, note) }
 
 // reauthorize checks the caller's rights again after the access rights have changed. The access index is the log index
 // of the last change of rights, and seen is its value at the previous check. reauthorize returns the new access index.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/compress"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -65,7 +66,7 @@ func (rq Request) AnswerList(l Listing) error {
 		return nil
 	}
 	rq.Ctx.SetContentType(ContentTypeJSON)
-	return rq.AnswerStream(rq.compressStream(&listStream{
+	return rq.AnswerStream(compress.Stream(rq.Ctx, &listStream{
 		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Authorization(), listing: l, unread: bytes.Clone(body), began: len(body) > len(`[`),
 		opts: storage.ReadOptions{Consistency: storage.Stale, MinIndex: info.Index},
 		from: storage.After(c.copied), until: c.until(),

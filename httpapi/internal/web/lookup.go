@@ -172,3 +172,11 @@ func ExistingDeployment(r storage.Reader, key string) (model.Deployment, error) 
 	}
 	return d, err
 }
+
+// PackageMissing rewords the error of a read that has not found a package. It returns other errors as they are.
+func PackageMissing(name string, err error) error {
+	if model.CodeOf(err) != model.CodeNotFound {
+		return err
+	}
+	return model.Errorf(model.CodeNotFound, "package %q does not exist", name)
+}

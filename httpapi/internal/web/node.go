@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/summaries"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 )
@@ -28,7 +29,7 @@ type Node struct {
 	// StaticDir is the directory of the web pages that are served at / in place of the console, or "" if there are
 	// none.
 	StaticDir string
-	Summaries SummaryCache
+	Summaries summaries.Cache
 	// Waiting counts the requests that wait for a change.
 	Waiting atomic.Int64
 	// Draining makes /readyz return 503.
@@ -44,6 +45,8 @@ type Node struct {
 	// opened. Otherwise starting is nil.
 	starting starter
 	decoding *decodeQueues
+	// hasSeenProtection is set once the state machine has refused a command for lack of storage.From.Releases.
+	hasSeenProtection atomic.Bool
 }
 
 // NewNode returns the shared state of a server. cfg must be valid.

@@ -104,3 +104,25 @@ func (rq Request) CheckSpelling() error {
 func plainName(name string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", ""))
 }
+
+// Values of ?view= for a deployment.
+const (
+	ViewFull    = "full"
+	ViewSummary = "summary"
+	ViewYAML    = "yaml"
+)
+
+// QueryView reads ?view=, which is one of views; the first is the default.
+func (rq Request) QueryView(views ...string) (string, error) {
+	const name = "view"
+	text, given, err := rq.Query(name)
+	if err != nil || !given || text == "" {
+		return views[0], err
+	}
+	for _, view := range views {
+		if text == view {
+			return view, nil
+		}
+	}
+	return "", InvalidField(name, "query parameter %s must be %s, not %q", name, strings.Join(views, " or "), Printable([]byte(text)))
+}

@@ -137,6 +137,8 @@ func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 			document = value
 		}
 		return SeesProject(t.projects, storage.ProjectOf(document)), err
+	case storage.VersionPrefix, storage.PrunedVersionPrefix:
+		return t.showsPackageOf(name)
 	case storage.UnitPrefix, storage.RevisionPrefix:
 		return t.owns(name)
 	case storage.StoredEventPrefix:
@@ -151,6 +153,13 @@ func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 		return (kind == "projects" || kind == "usage") && SeesProject(t.projects, project), nil
 	}
 	return false, nil
+}
+
+// showsPackageOf reports whether the tenant may see the package of a storage.VersionID.
+func (t *tenantReader) showsPackageOf(id string) (bool, error) {
+	pkg, _, _ := strings.Cut(id, "/")
+	document, err := t.Get(storage.PackageKey(pkg))
+	return document != nil, err
 }
 
 // owns reports whether the tenant may see the deployment whose key is the first segment of name.
@@ -172,8 +181,10 @@ func (t *tenantReader) showsIndexed(key string) (bool, error) {
 	_, name, _ := strings.Cut(key, "\x00")
 	in := func(x storage.Index) bool { return strings.HasPrefix(key, string(x)) }
 	switch {
-	case in(storage.ByPackage), in(storage.ByEnvironment), in(storage.ByCluster):
+	case in(storage.ByPackage), in(storage.ByEnvironment), in(storage.ByCluster), in(storage.ByPin):
 		return t.owns(name)
+	case in(storage.ByVersionDependency):
+		return t.showsPackageOf(name)
 	case in(storage.ByTag), in(storage.ByDependency):
 		document, err := t.Get(storage.PackageKey(name))
 		return document != nil, err
@@ -192,7 +203,7 @@ const HeaderProject = "X-Oprc-Project"
 // nothing. The result is meant for storage.From.Projects.
 func (rq Request) ProjectLimit(cmd storage.Command) (string, error) {
 	switch cmd := cmd.(type) {
-	case storage.PutPackage, storage.DeletePackage, storage.PutDeployment, storage.DeleteDeployment, storage.UpdateRuntimeState, storage.PutScript, storage.Together:
+	case storage.PutPackage, storage.PutVersion, storage.DeletePackage, storage.PutDeployment, storage.DeleteDeployment, storage.UpdateRuntimeState, storage.PutScript, storage.Together:
 	case storage.PutAccess:
 		if slices.ContainsFunc(cmd.Records, storage.AccessRecord.IsProject) {
 			return model.DefaultProject, nil // this requires every node to support projects
@@ -251,7 +262,7 @@ func (rq Request) WrongProjectError(cmd storage.Command) error {
 			kind, prefix, makes = "deployment", storage.DeploymentPrefix, false
 		case storage.UpdateRuntimeState:
 			kind, prefix = "runtime state", storage.RuntimeStatePrefix
-		case storage.PutScript:
+		case storage.PutScript, storage.PutVersion:
 			kind, prefix = "package", storage.PackagePrefix
 		}
 		name := DocumentNameOf(command)

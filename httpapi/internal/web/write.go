@@ -80,13 +80,15 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 	if from.Projects != "" && id != "" {
 		id = CommandID(id, "of "+from.By.By) // keys are scoped to the caller
 	}
-	res, err := rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
+	from.Releases = initialReleases(rq, from)
+	res, err := propose(ctx, rq, storage.Request{Command: cmd, ID: id, From: from})
 	for err != nil && from.AccessIndex > 0 && res.Code == model.CodeUnavailable {
 		if from.AccessIndex, err = rq.reauthorize(ctx, from.AccessIndex); err == nil {
 			from.Projects, err = rq.ProjectLimit(cmd)
 		}
 		if err == nil {
-			res, err = rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
+			from.Releases = initialReleases(rq, from)
+			res, err = propose(ctx, rq, storage.Request{Command: cmd, ID: id, From: from})
 		}
 	}
 	if res.Index > 0 {

@@ -43,6 +43,8 @@ const (
 	Kubernetes
 	// Publications are files of objects, such as a price list, that are delivered to the sites of a deployment.
 	Publications
+	// Releases are all changes of protected deployments, and the use of their objects and logs.
+	Releases
 	resources
 )
 
@@ -102,6 +104,10 @@ var roles = []struct {
 	{
 		role:      model.RoleDeveloper,
 		inProject: right(Packages, Write) | right(Deployments, Write) | right(RuntimeStates, Write) | right(Logs, Read) | right(Objects, Read) | right(Objects, Write),
+	},
+	{
+		role:      model.RoleReleaser,
+		inProject: right(Releases, Write),
 	},
 	{
 		role:       model.RoleOperator,

@@ -48,7 +48,7 @@ func (s *Store) follow(ctx context.Context, store storage.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, scanInterval)
 	defer cancel()
 	// Open the watch before the scan, so that no change is missed between them.
-	watcher, err := store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage, storage.KindDeployment}})
+	watcher, err := store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage, storage.KindDeployment, storage.KindRevision}})
 	if err != nil {
 		return err
 	}

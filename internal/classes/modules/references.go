@@ -13,7 +13,7 @@ import (
 
 // namingPrefixes are the key prefixes of the documents that can refer to a module. Revisions are included because a
 // rollback returns to them. Unit records hold no module URL.
-var namingPrefixes = []string{storage.PackagePrefix, storage.DeploymentPrefix, storage.RevisionPrefix, storage.ScriptPrefix}
+var namingPrefixes = []string{storage.PackagePrefix, storage.VersionPrefix, storage.DeploymentPrefix, storage.RevisionPrefix, storage.ScriptPrefix}
 
 // These patterns find references to modules in the JSON text of a document. That works at any depth, and is much
 // cheaper than decoding. Text inside a JSON string never matches, because its quotes are escaped.
@@ -63,7 +63,7 @@ func (n *References) Add(key, document []byte) {
 	for _, url := range urls {
 		id, _ := IDFromURL(url)
 		n.named[id] = true
-		n.current[url] = n.current[url] || !has(storage.RevisionPrefix)
+		n.current[url] = n.current[url] || has(storage.PackagePrefix) || has(storage.DeploymentPrefix)
 	}
 	if has(storage.RevisionPrefix) && bytes.Contains(document, []byte(`"good_since":"`)) {
 		n.good[string(key[:bytes.LastIndexByte(key, '/')])] = urls

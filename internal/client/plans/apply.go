@@ -19,6 +19,8 @@ type ApplyOptions struct {
 	DryRun, Force, TakeOver bool
 	Project                 string
 	Allowed                 model.Allowed
+	// Version, if not empty, stores the packages as that version, and pins the deployments to it.
+	Version string
 }
 
 // ApplyResult is the server's response to a batch of documents and deletions.
@@ -92,6 +94,9 @@ func Apply(ctx context.Context, c *client.Client, batch manifest.Batch, o ApplyO
 		if isSet {
 			r.Query.Set(name, "true")
 		}
+	}
+	if o.Version != "" {
+		r.Query.Set("version", o.Version)
 	}
 	response, err := c.DoInProject(ctx, r, o.Project, o.DryRun)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusUnsupportedMediaType {

@@ -1,9 +1,11 @@
 package export
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -28,6 +30,8 @@ type UserDocument struct {
 	RequiredPackages []string
 	// RolloutUnfinished means that the document is a deployment whose rollout is not complete.
 	RolloutUnfinished bool
+	// Sequence orders the versions of a package.
+	Sequence uint64
 	// Text holds the user-written fields, as JSON. It is valid until the next document.
 	Text []byte
 }
@@ -57,6 +61,9 @@ func eachUserDocument(source io.Reader, fn func(UserDocument) error, see func(ke
 		}
 		text = append(append(append(text[:0], '{'), user...), '}')
 		a.Kind, a.Name, a.Text = kind, name, text
+		if kind == storage.KindVersion {
+			a.Name = strings.Replace(name, "/", "@", 1)
+		}
 		if kind != storage.KindCluster {
 			a.Project = storage.ProjectOf(value)
 		}
@@ -65,7 +72,7 @@ func eachUserDocument(source io.Reader, fn func(UserDocument) error, see func(ke
 }
 
 var kindOfPrefix = map[string]storage.Kind{
-	storage.ClusterPrefix: storage.KindCluster, storage.PackagePrefix: storage.KindPackage,
+	storage.ClusterPrefix: storage.KindCluster, storage.PackagePrefix: storage.KindPackage, storage.VersionPrefix: storage.KindVersion,
 	storage.DeploymentPrefix: storage.KindDeployment, storage.RuntimeStatePrefix: storage.KindRuntimeState,
 }
 
@@ -86,7 +93,10 @@ func parseUserDocument(kind storage.Kind, document []byte) (a UserDocument, keep
 		return a, state.Cluster == "", err
 	case storage.KindPackage:
 		pkg, err := model.ParsePackage(document)
-		return UserDocument{RequiredPackages: pkg.Dependencies}, true, err
+		return UserDocument{RequiredPackages: model.DependencyNames(pkg.Dependencies)}, true, err
+	case storage.KindVersion:
+		version, err := model.ParsePackage(document)
+		return UserDocument{RequiredPackages: []string{version.Name}, Sequence: version.Generation}, true, err
 	}
 	return a, true, nil
 }
@@ -94,7 +104,7 @@ func parseUserDocument(kind storage.Kind, document []byte) (a UserDocument, keep
 // ReadBackup reads and verifies a backup, and returns its documents in an order in which they can
 // be stored. With inProjects, each document names its project, and the projects are included.
 func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, error) {
-	documents, found := &Documents{}, projects{}
+	documents, found, sequences := &Documents{versioned: map[string]bool{}}, projects{}, map[string]uint64{}
 	if inProjects {
 		found.of("")
 	}
@@ -109,7 +119,12 @@ func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, e
 		return nil
 	}
 	h, err := eachUserDocument(source, func(a UserDocument) error {
-		if inProjects && a.Kind != storage.KindCluster {
+		switch {
+		case a.Kind == storage.KindCluster:
+			documents.hasProtectedCluster = documents.hasProtectedCluster || storage.ClusterGuards(a.Text).Protected
+		case a.Kind == storage.KindVersion:
+			documents.versioned[a.RequiredPackages[0]], sequences[a.Name] = true, a.Sequence
+		case inProjects:
 			found.of(a.Project)
 			a.Text = InProject(a.Project, a.Text)
 		}
@@ -119,6 +134,9 @@ func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, e
 		return documents.Add(a.Kind, a.Name, a.RequiredPackages, a.Text)
 	}, see)
 	documents.Projects = found.sorted()
+	slices.SortStableFunc(documents.lists[storage.KindVersion], func(a, b Entry) int { // an import numbers them in this order
+		return cmp.Or(cmp.Compare(a.RequiredPackages[0], b.RequiredPackages[0]), cmp.Compare(sequences[a.Name], sequences[b.Name]))
+	})
 	if err == nil {
 		err = documents.Order()
 	}

@@ -10,7 +10,7 @@ import (
 
 // Kinds lists the kinds of documents that users create, in the order in which they are stored. Each
 // kind depends only on earlier ones.
-var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindDeployment, storage.KindRuntimeState}
+var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindVersion, storage.KindDeployment, storage.KindRuntimeState}
 
 // Documents holds any number of documents, with their text in a temporary file once it is large. Close it after use. It
 // is not safe for concurrent use.
@@ -24,6 +24,11 @@ type Documents struct {
 	// delivers to sites). An export does not include publications.
 	WithPublications []string
 
+	// hasProtectedCluster and versioned are set if the documents were read from a backup. versioned holds the packages
+	// that have versions.
+	hasProtectedCluster bool
+	versioned           map[string]bool
+
 	lists map[storage.Kind][]Entry
 	text  spool
 }
@@ -32,7 +37,7 @@ type Documents struct {
 type Entry struct {
 	Name string
 	// RequiredPackages lists the packages that must be stored before the document. For a package, these are its
-	// dependencies. For a deployment, it is the deployment's package, from which the collections of its data grid may
+	// dependencies. For a version, it is its package. For a deployment, it is the deployment's package, from which the collections of its data grid may
 	// be derived.
 	RequiredPackages []string
 	// Size is the length of the document's text, in bytes.

@@ -2,6 +2,7 @@ package export
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -50,17 +51,36 @@ func Write(w io.Writer, h backup.Header, documents *Documents) error {
 		}
 	}
 	for _, kind := range Kinds {
-		err := documents.Each(kind, func(name string, text []byte) error {
-			var document any = json.RawMessage(text)
-			if kind == storage.KindRuntimeState {
-				document = map[string]any{"runtime_states": []json.RawMessage{text}}
+		for _, e := range documents.Entries(kind) {
+			text, err := documents.Text(e)
+			if err == nil {
+				err = write(Label(kind, e.Name), documents.exported(kind, e, text))
 			}
-			return write(Label(kind, name), document)
-		})
-		if err != nil {
-			return err
+			if err != nil {
+				return err
+			}
 		}
 	}
 	_, _ = out.WriteString(ClosingLine(documents.Len()) + "\n")
 	return out.Flush()
+}
+
+// exported returns a document as an export has it. It states a missing pin or protection wherever an import would
+// otherwise keep or infer one.
+func (d *Documents) exported(kind storage.Kind, e Entry, text json.RawMessage) any {
+	switch {
+	case kind == storage.KindRuntimeState:
+		return map[string]any{"runtime_states": []json.RawMessage{text}}
+	case kind == storage.KindVersion:
+		return map[string]any{"stored_version": text}
+	case kind == storage.KindCluster && d.hasProtectedCluster:
+		guards := storage.ClusterGuards(text)
+		guards.StatesProtected = true
+		return json.RawMessage(guards.Into(text))
+	case kind == storage.KindDeployment && d.versioned[e.RequiredPackages[0]]:
+		guards := storage.DeploymentGuards(text)
+		guards.Version, guards.StatesProtected = cmp.Or(guards.Version, model.Latest), true
+		return json.RawMessage(guards.Into(text))
+	}
+	return text
 }

@@ -23,8 +23,8 @@ func (p commands) exportCommand() *cobra.Command {
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "export [-f FILE]",
 		Short: "Write the desired state as one YAML stream",
-		Long: `Write clusters, packages in dependency order, deployments and runtime states as one YAML
-stream. It is the desired state at one point in time, without status. You can load it
+		Long: `Write clusters, packages in dependency order, versions, deployments and runtime states as one
+YAML stream. It is the desired state at one point in time, without status. You can load it
 into any control plane with import or apply.
 
 With --projects each document names its project, and the stream also contains the

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // applyOptions are the flags of apply.
@@ -35,6 +36,13 @@ server judges all files before it stores anything. A changed package and its dep
 stored in one write, so a new image is rolled out under the policy in the same files.
 So are the members of a group, which makes them one release. The command names each
 deployment that changes with its package, also one that is not in the files.
+
+--version stores the packages as an immutable version, and pins the deployments in the
+files to it. No other deployment changes. If the files have only deployments, they are
+pinned to the stored version. Without --version, a deployment keeps its pin, and apply
+refuses files that would surprise you: a changed package that also reaches deployments
+outside the files, or misses a pinned one in them, and a new deployment without a pin
+beside pinned ones.
 
 Two things are refused unless you use --force: a package that drops a deployed class
 (with --force its deployments keep running unchanged), and a value that no cluster can
@@ -75,6 +83,7 @@ command that creates it, and keeps waiting.`,
 		Example: `  oprc-pm apply -f deploy/examples/echo.yml
   oprc-pm apply -f deploy/examples --wait=2m
   oprc-pm apply -f shop.yml --dry-run=server
+  oprc-pm apply -f thumbs.yml -f dev.yml --version 1.4.0 --image resize=resize:1.4 --wait
   oprc-pm apply -f deploy/examples --prune --yes
   oprc-pm apply --strict -f shop.yml --image ghcr.io/me/shop:1.4
   oprc-pm apply --strict -f shop.yml --image Cart.add=ghcr.io/me/cart:1.4 --image Cart.total=ghcr.io/me/sums:2.0
@@ -83,6 +92,7 @@ command that creates it, and keeps waiting.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.apply(cmd.Context(), o) },
 	})
 	SourceFlags(cmd, &o.Source)
+	versionFlag(cmd, &o.Version)
 	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "none, client (validate the files, send nothing) or server (show what would change)")
 	cmd.Flags().BoolVar(&o.Force, "force", false, "store packages even if they drop deployed classes, and values that no cluster can run")
 	TakeOverFlag(cmd, &o.TakeOver)
@@ -94,6 +104,9 @@ command that creates it, and keeps waiting.`,
 }
 
 func (p commands) apply(ctx context.Context, o applyOptions) error {
+	if message := model.VersionProblem(o.Version); o.Version != "" && message != "" {
+		return cli.Usagef("--version %s", message)
+	}
 	switch o.dryRun {
 	case "client":
 		return p.validate(ctx, o)

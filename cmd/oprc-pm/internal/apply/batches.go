@@ -25,7 +25,7 @@ const (
 	prunedBundle = "pruned"
 )
 
-// bundle holds what is always in one batch: a package with its deployments, or a single other document.
+// bundle holds what is always in one batch: a package with its versions and deployments, or a single other document.
 type bundle struct {
 	// name is KIND/NAME, and project is empty unless the set names one.
 	name, project string
@@ -54,13 +54,15 @@ func newBundles(set *LoadedDocuments, deletions []manifest.Deletion) *bundles {
 	for k, kind := range export.Kinds {
 		for at, e := range set.Entries(kind) {
 			name, size := export.Label(kind, e.Name), max(e.Size, singleWriteBytes)
-			if kind == storage.KindDeployment {
+			if kind == storage.KindDeployment || kind == storage.KindVersion {
 				name = "package/" + e.RequiredPackages[0]
 			}
 			i := b.add(name, set.projects[name])
 			switch one := &b.all[i]; kind {
 			case storage.KindPackage:
 				one.dependencies, size = append([]string{}, e.RequiredPackages...), e.Size
+			case storage.KindVersion:
+				size = e.Size
 			case storage.KindDeployment:
 				one.hasDeployments, size = true, e.Size
 				for _, collection := range e.RequiredPackages[1:] {
@@ -143,7 +145,7 @@ func (b *bundles) tieToStored(ctx context.Context, c *client.Client, set *Loaded
 		tie("deployment/"+d.Key, "package/"+d.PackageName)
 	}
 	for _, p := range packages {
-		for _, name := range p.Dependencies {
+		for _, name := range model.DependencyNames(p.Dependencies) {
 			if pruned["package/"+name] {
 				tie("package/"+p.Name, "package/"+name)
 			}

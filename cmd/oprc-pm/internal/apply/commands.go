@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.applyCommand(), p.diffCommand(), p.planCommand(), p.importCommand()}
+	return []*cobra.Command{p.applyCommand(), p.diffCommand(), p.planCommand(), p.promoteCommand(), p.importCommand()}
 }

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 
 func (p commands) diffCommand() *cobra.Command {
 	var from Source
-	var take bool
+	var o plans.ApplyOptions
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "diff -f FILE|DIR|-",
 		Short: "Show what apply would change",
@@ -31,14 +32,15 @@ It refuses the mistakes that apply would refuse.`,
 		Example: `  oprc-pm diff -f deploy/examples/echo.yml
   oprc-pm diff -f deploy/examples || oprc-pm apply -f deploy/examples`,
 		Args: cli.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.diff(cmd.Context(), from, take) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.diff(cmd.Context(), from, o) },
 	})
 	SourceFlags(cmd, &from)
-	TakeOverFlag(cmd, &take)
+	versionFlag(cmd, &o.Version)
+	TakeOverFlag(cmd, &o.TakeOver)
 	return cmd
 }
 
-func (p commands) diff(ctx context.Context, from Source, take bool) (err error) {
+func (p commands) diff(ctx context.Context, from Source, o plans.ApplyOptions) (err error) {
 	c, err := p.Client()
 	if err != nil {
 		return err
@@ -56,14 +58,15 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 	}
 	set.modules = nil // they have their URLs
 	// It also shows a change that apply would make only with --force.
-	s := p.newSubmission(c, set, nil, plans.ApplyOptions{Force: true, TakeOver: take, Allowed: from.Allowed})
+	o.Force, o.Allowed = true, from.Allowed
+	s := p.newSubmission(c, set, nil, o)
 	answers, err := s.preview(ctx, manifest.DetailDiffs)
 	if model.CodeOf(err) == model.CodeForbidden {
 		p.Errorf("warning: can't tell whether apply would accept the files, or what else they would change: %s\n", cli.Message(err.Error()))
 		if err := from.Allowed.Refuse(model.CodeInvalid, manifest.MisspelledFields(set.unknown)...); err != nil {
 			return err
 		}
-		return p.diffAsViewer(ctx, c, set)
+		return p.diffAsViewer(ctx, c, set, o.Version)
 	}
 	if err = errors.Join(err, s.tellPreview(ctx, answers)); err != nil {
 		return err
@@ -88,7 +91,7 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 }
 
 // diffAsViewer compares one document after the other, for a caller who may read them but make no dry run.
-func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *LoadedDocuments) error {
+func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *LoadedDocuments, version string) error {
 	differs := false
 	for _, kind := range []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindDeployment} {
 		err := set.Each(kind, func(name string, text []byte) error {
@@ -99,7 +102,7 @@ func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *Loade
 			if err := KeepSwitches(ctx, p.Env, c, &one); err != nil {
 				return err
 			}
-			diff, err := diffOfOne(ctx, c, export.Label(kind, name), one.Set)
+			diff, err := diffOfOne(ctx, c, export.Label(kind, name), one.Set, version)
 			p.Printf("%s", diff)
 			differs = differs || diff != ""
 			return err
@@ -111,7 +114,7 @@ func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *Loade
 	return cli.ExitIf(differs, cli.ExitFailure)
 }
 
-func diffOfOne(ctx context.Context, c *client.Client, id string, one manifest.Set) (string, error) {
+func diffOfOne(ctx context.Context, c *client.Client, id string, one manifest.Set, version string) (string, error) {
 	kind, name, _ := strings.Cut(id, "/")
 	stored, _, err := c.GetRaw(ctx, client.APIPath(kind+"s", name), nil)
 	if err != nil && !client.IsNotFound(err) {
@@ -120,9 +123,18 @@ func diffOfOne(ctx context.Context, c *client.Client, id string, one manifest.Se
 	names := [2]string{"server/" + id, "file/" + id}
 	switch kind {
 	case manifest.KindCluster:
+		present, _ := model.ParseCluster(stored) // a new one has nothing to inherit
+		one.Clusters[0].InheritProtection(&present)
 		return manifest.DiffOf(names, stored, one.Clusters[0], model.ParseCluster, manifest.EncodeCluster)
 	case manifest.KindPackage:
-		return manifest.DiffOf(names, stored, one.Packages[0], model.ParsePackage, model.EncodePackage)
+		pkg := one.Packages[0].WithStoredSwitches()
+		if version != "" {
+			pkg.Version = &version
+		}
+		return manifest.DiffOf(names, stored, pkg, model.ParsePackage, model.EncodePackage)
 	}
+	present, _ := model.ParseDeployment(stored)
+	one.Deployments[0].PackageVersion = cmp.Or(version, one.Deployments[0].PackageVersion)
+	one.Deployments[0].Inherit(&present)
 	return manifest.DiffOf(names, stored, one.Deployments[0], model.ParseDeployment, model.EncodeDeployment)
 }

@@ -204,7 +204,11 @@ func (set *LoadedDocuments) add(m model.Manifest) error {
 	}
 	if m.Package != nil {
 		text, err := model.EncodePackage(*m.Package)
-		add(storage.KindPackage, m.Package.Name, m.Package.Project, m.Package.Dependencies, text, err)
+		add(storage.KindPackage, m.Package.Name, m.Package.Project, model.DependencyNames(m.Package.Dependencies), text, err)
+	}
+	for i := range m.Versions {
+		text, err := model.EncodePackage(m.Versions[i])
+		add(storage.KindVersion, m.Versions[i].VersionLabel(), "", []string{m.Versions[i].Name}, text, err)
 	}
 	for _, d := range m.Deployments {
 		text, err := model.EncodeDeployment(d)
@@ -234,6 +238,8 @@ func (s *Manifests) Decode(kind storage.Kind, name string, text []byte) error {
 		err = appendParsed(&s.Clusters, text, model.ParseCluster)
 	case storage.KindPackage:
 		err = appendParsed(&s.Packages, text, model.ParsePackage)
+	case storage.KindVersion:
+		err = appendParsed(&s.Versions, text, model.ParsePackage)
 	case storage.KindDeployment:
 		err = appendParsed(&s.Deployments, text, model.ParseDeployment)
 	default:

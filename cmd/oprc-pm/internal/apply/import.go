@@ -24,8 +24,8 @@ func (p commands) importCommand() *cobra.Command {
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "import -f FILE",
 		Short: "Load an export into the control plane",
-		Long: `Load what export wrote: clusters, packages, deployments and runtime states, including
-pauses and cordons. The server judges all documents before it stores the first. Resources
+		Long: `Load what export wrote: clusters, packages, versions, deployments and runtime states, with
+pins, pauses and cordons. The server judges all documents before it stores the first. Resources
 that already match are not written, so you can repeat an interrupted import. It refuses the
 same mistakes as apply, except those that an export already had where it was made, and it
 refuses every unknown field.
@@ -141,7 +141,7 @@ func (p commands) missingIn(ctx context.Context, set *export.Documents) (deletio
 	var missing export.Documents
 	err := p.WithBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachUserDocument(source, func(a export.UserDocument) error {
-			if wanted[export.Label(a.Kind, a.Name)] || !p.prunes(set, a) {
+			if wanted[export.Label(a.Kind, a.Name)] || a.Kind == storage.KindVersion || !p.prunes(set, a) {
 				return nil
 			}
 			return missing.Add(a.Kind, a.Name, a.RequiredPackages, nil)

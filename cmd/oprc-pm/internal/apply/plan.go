@@ -46,6 +46,7 @@ The command exits with 0 if nothing would change, and with 1 if something would.
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
 	})
 	SourceFlags(cmd, &o.Source)
+	versionFlag(cmd, &o.Version)
 	cmd.Flags().BoolVar(&o.Force, "force", false, "plan packages even if they drop deployed classes")
 	TakeOverFlag(cmd, &o.TakeOver)
 	p.OutputFlag(cmd, &o.output)
@@ -58,6 +59,9 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 	}
 	if len(names)+len(o.Files) == 0 {
 		return cli.Usagef("say what to plan: names of deployments, or -f FILE")
+	}
+	if len(names) > 0 && o.Version != "" {
+		return cli.Usagef("--version needs -f FILE; to plan a stored deployment with another version, use promote --dry-run")
 	}
 	var set Manifests
 	if len(names) == 0 {
@@ -94,11 +98,12 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 // planSet is the machine-readable output of plan.
 type planSet struct {
 	Packages    []model.PackagePlan `json:"packages"`
+	Versions    []model.PackagePlan `json:"versions,omitempty"`
 	Deployments []model.Plan        `json:"deployments"`
 }
 
 func (s planSet) changed() bool {
-	return slices.ContainsFunc(s.Deployments, model.Plan.Changed) || slices.ContainsFunc(s.Packages, func(p model.PackagePlan) bool {
+	return slices.ContainsFunc(s.Deployments, model.Plan.Changed) || slices.ContainsFunc(slices.Concat(s.Packages, s.Versions), func(p model.PackagePlan) bool {
 		return p.Would != "nothing" || slices.ContainsFunc(p.Deployments, model.Plan.Changed)
 	})
 }
@@ -135,6 +140,8 @@ func plansIn(answers []plans.ApplyResult) planSet {
 			switch t := &answer.Items[i]; {
 			case t.Plan != nil:
 				found.Deployments = append(found.Deployments, *t.Plan)
+			case t.Kind == manifest.KindVersion:
+				found.Versions = append(found.Versions, model.PackagePlan{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []model.Plan{}})
 			case t.Kind == manifest.KindPackage && wouldOf[t.Outcome] != "":
 				pkg := model.PackagePlan{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []model.Plan{}, Omitted: t.Omitted}
 				for _, other := range t.OtherDeployments {
@@ -165,8 +172,11 @@ func (p commands) printPlans(found planSet, wide bool) {
 			p.Printf("\n%d further deployments of the package were not checked\n", pkg.Omitted)
 		}
 	}
+	for _, version := range found.Versions {
+		p.Printf("version/%s: %s\n", version.ID, wouldText(version.Would))
+	}
 	for i, d := range found.Deployments {
-		if i > 0 || len(found.Packages) > 0 {
+		if i > 0 || len(found.Packages)+len(found.Versions) > 0 {
 			p.Printf("\n")
 		}
 		p.Printf("deployment/%s: %s\n", d.ID, wouldText(d.Would))
@@ -234,6 +244,9 @@ func (s *submission) dryRun(ctx context.Context) error {
 				p.dryRunDeployment(d, set)
 			}
 		}
+	}
+	for _, version := range found.Versions {
+		p.Printf("version/%s: %s (dry run)\n", version.ID, wouldText(version.Would))
 	}
 	for _, d := range found.Deployments {
 		p.dryRunDeployment(d, set)

@@ -32,6 +32,11 @@ func SourceFlags(cmd *cobra.Command, s *Source) {
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
+// versionFlag declares --version.
+func versionFlag(cmd *cobra.Command, version *string) {
+	cmd.Flags().StringVar(version, "version", "", "store the packages in the files as this `VERSION`, and pin the deployments in the files to it")
+}
+
 // LoadStored reads files whose documents may be stored already, and so may have values that no cluster
 // can run.
 func LoadStored(ctx context.Context, env *cli.Env, files []string) (Manifests, error) {

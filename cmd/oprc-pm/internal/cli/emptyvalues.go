@@ -22,7 +22,7 @@ var NeverEmpty = map[string][]string{
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {
-		"access grant", "access revoke", "apply", "delete", "gitops", "import", "invoke", "objects", "rollout pause", "rollout restart",
+		"access grant", "access revoke", "apply", "delete", "gitops", "import", "invoke", "objects", "promote", "rollout pause", "rollout restart",
 		"rollout resume", "rollout undo", "takeover", "token create",
 	},
 	"token-file": nil,
@@ -36,6 +36,7 @@ var NeverEmpty = map[string][]string{
 	"join": nil, "kube-context": nil, "kube-namespace": nil, "namespace": nil, "profile": nil, "server": nil,
 	"service-account": nil, "storage": nil, "to": nil, "crm-url": {"agent", "clusters"}, "modules-addr": nil, "modules-dir": nil, "public-url": nil,
 	"image":      {"clusters"},
+	"version":    {"apply", "diff", "plan", "promote"},
 	"id":         {"objects"},
 	"columns":    {"objects"},
 	"dismiss":    {"objects"},

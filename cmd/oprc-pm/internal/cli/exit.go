@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
@@ -118,12 +119,15 @@ func ExitCode(ctx context.Context, err error) int {
 // masked.
 func ErrorText(err error) string { return config.MaskURLs(textOf(err)) }
 
+// stateReasons are those of errors that name a field, although the input is valid. Their messages are printed as they are.
+var stateReasons = []string{model.ReasonProtected, model.ReasonNotPassed, model.ReasonVersionExists, model.ReasonUnprotectedUnits}
+
 func textOf(err error) string {
 	var invalid *model.Error
 	errors.As(err, &invalid)
 	var text strings.Builder
 	sentence := err.Error()
-	if invalid != nil && len(invalid.Problems) > 0 {
+	if invalid != nil && len(invalid.Problems) > 0 && !slices.Contains(stateReasons, invalid.Reason) {
 		// The message of such an error only repeats the problems on one line.
 		counted := "the input has a problem:"
 		if len(invalid.Problems) > 1 {

@@ -14,7 +14,7 @@ import (
 // which of them the control plane has anyway.
 func (p *Env) WarnOfModules(documents *export.Documents, stored func(id string) bool) error {
 	ids := map[string]bool{}
-	for _, kind := range []storage.Kind{storage.KindPackage, storage.KindDeployment} {
+	for _, kind := range []storage.Kind{storage.KindPackage, storage.KindVersion, storage.KindDeployment} {
 		if err := documents.Each(kind, func(_ string, text []byte) error {
 			for _, url := range modules.URLsIn(text) {
 				id, _ := modules.IDFromURL(url)

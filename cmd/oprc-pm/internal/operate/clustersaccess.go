@@ -23,7 +23,7 @@ func (p commands) clustersCommand() *cobra.Command {
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters access oaas-1`,
 	})
-	cmd.AddCommand(p.clustersJoinCommand(), p.clustersKubeconfigCommand(), p.clustersUpgradeCommand(), p.clustersWindowCommand(), p.clustersAccessCommand())
+	cmd.AddCommand(p.clustersJoinCommand(), p.clustersKubeconfigCommand(), p.clustersProtectCommand(), p.clustersUpgradeCommand(), p.clustersWindowCommand(), p.clustersAccessCommand())
 	return cmd
 }
 

@@ -53,7 +53,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 			isGiven := func(flags ...string) bool { return slices.ContainsFunc(flags, cmd.Flags().Changed) }
 			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "no-network-policy", "replace", "restore")
 			switch {
-			case revoke && (shapesAgent || isGiven("label", "environment", "window", "kubectl", "token-only")):
+			case revoke && (shapesAgent || isGiven("label", "environment", "window", "protected", "kubectl", "token-only")):
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
 			case asked.Restore && !asked.Replace:
 				return cli.Usagef("--restore is for a new machine, and needs --replace; for a lost disk, use oprc-pm objects restore --from-backup lost")
@@ -75,6 +75,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 	f.StringToStringVar(&asked.Labels, "label", nil, "`KEY=VALUE` for selectors and spreading; may be repeated")
 	f.StringSliceVar(&asked.Environments, "environment", nil, "additional name that deployments can use to target the cluster; may be repeated")
 	f.StringVar(&asked.Window, "window", "", "`WINDOW` in which running classes may change, such as \""+model.WindowExample+"\", or always, or never (default: the present one)")
+	f.BoolVar(&asked.Protected, "protected", false, "place only protected deployments there (default: as it is, or as the other clusters of its environments)")
 	f.StringVar(&m.CRMURL, "crm-url", agent.DefaultCRMURL, "`URL` of the CRM, as a pod in its namespace reaches it")
 	f.StringVar(&m.Image, "image", "", "`IMAGE` of oprc-pm (default: the nodes' setting agents.image)")
 	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")

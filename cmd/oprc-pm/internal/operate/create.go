@@ -37,6 +37,7 @@ type clusterOptions struct {
 	retryAttempts  uint32
 	callTimeout    time.Duration
 	cordoned       bool
+	protected      bool
 
 	auth, username   string
 	kubernetes       bool
@@ -87,6 +88,7 @@ crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
 	f.Uint32Var(&o.maxConcurrency, "max-concurrency", 0, "maximum number of concurrent calls (default: the nodes' setting)")
 	f.Uint32Var(&o.retryAttempts, "retry-attempts", 0, "how often a read is retried (default: the nodes' setting)")
 	f.DurationVar(&o.callTimeout, "call-timeout", 0, "timeout of one call to the CRM (default: the nodes' setting)")
+	f.BoolVar(&o.protected, "protected", false, "place only protected deployments there (default: as the other clusters of its environments)")
 	f.BoolVar(&o.cordoned, "cordoned", false, "place nothing there yet")
 	f.StringVar(&o.auth, "auth", string(model.ClusterAuthNone), "none, bearer, basic or certificate")
 	f.StringVar(&o.username, "username", "", "user name for basic authentication")
@@ -109,6 +111,9 @@ func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 	c := model.Cluster{
 		Name: name, BaseURL: o.url, Protocol: model.ClusterProtocol(o.protocol), Labels: o.labels,
 		Environments: o.environments, Cordoned: o.cordoned,
+	}
+	if o.given("protected") {
+		c.Protected = &o.protected
 	}
 	for flag, field := range map[string]struct {
 		value  *uint32

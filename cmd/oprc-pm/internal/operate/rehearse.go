@@ -170,7 +170,7 @@ func (p commands) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
 }
 
 func documentsOf(set apply.Manifests) rehearse.Documents {
-	return rehearse.Documents{Clusters: set.Clusters, Packages: set.Packages, Deployments: set.Deployments, Force: set.Force}
+	return rehearse.Documents{Clusters: set.Clusters, Packages: set.Packages, Versions: set.Versions, Deployments: set.Deployments, Force: set.Force}
 }
 
 // progressEvery is the interval between progress messages of a rehearsal.

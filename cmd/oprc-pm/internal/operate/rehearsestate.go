@@ -78,6 +78,9 @@ func (p commands) readableState(ctx context.Context) (*rehearse.State, error) {
 	if r.Deployments, err = c.ListDeployments(ctx, nil); err != nil {
 		return nil, fmt.Errorf("read deployments: %w", err)
 	}
+	if r.Versions, err = pinnedVersions(ctx, c, r.Deployments); err != nil {
+		return nil, err
+	}
 	var mu sync.Mutex // guards r
 	var group errgroup.Group
 	group.SetLimit(readingAtOnce)
@@ -101,4 +104,22 @@ func (p commands) readableState(ctx context.Context) (*rehearse.State, error) {
 		return nil, err
 	}
 	return rehearse.FromRecords(r)
+}
+
+// pinnedVersions reads the versions that deployments pin.
+func pinnedVersions(ctx context.Context, c *client.Client, deployments []model.Deployment) (versions []model.Package, _ error) {
+	isRead := map[[2]string]bool{}
+	for i := range deployments {
+		d := &deployments[i]
+		pin := [2]string{d.PackageName, d.PackageVersion}
+		if d.PackageVersion == "" || d.DeletionRequestedAt != nil || isRead[pin] {
+			continue
+		}
+		version, err := c.GetVersion(ctx, d.PackageName, d.PackageVersion)
+		if err != nil {
+			return nil, fmt.Errorf("read version/%s@%s: %w", d.PackageName, d.PackageVersion, err)
+		}
+		versions, isRead[pin] = append(versions, version), true
+	}
+	return versions, nil
 }

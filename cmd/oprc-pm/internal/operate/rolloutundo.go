@@ -107,7 +107,8 @@ The rollback lifts a pause, and keeps the size of the waves. If the revision is 
 skips windows, soak, canary and check, and waits for no offline cluster. A rejected
 revision goes out as an ordinary release. A class that runs everywhere keeps its sites.
 The deployment keeps the class and the functions of that revision, even if its package
-differs, until you apply the deployment's own file again.
+differs, until you apply the deployment's own file again. If the revision was pinned to a
+version, the deployment gets that pin back instead, and keeps it when its file is applied.
 
 A group (rollout.group) goes back as one, whichever member you name. All members then keep
 that revision, and a member that it lacks is withdrawn.
@@ -195,7 +196,8 @@ func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string,
 		if err := p.describeUndo(ctx, c, key, members, result); err != nil {
 			p.Warn("deployment/"+key, err.Error())
 		}
-		p.Errorf("%s Put the good version into your files first.\n", pinText(result))
+		stored, _ := c.GetDeployment(ctx, key) // without it, the general advice is given
+		p.Errorf("%s\n", adviceAfterUndo(&stored, result))
 	}
 	p.Warn("deployment/"+key, result.Warnings...)
 	if wait == 0 {
@@ -220,9 +222,14 @@ func (p commands) describeUndo(ctx context.Context, c *client.Client, key string
 	return p.printRollback(members, result.Revision, restored)
 }
 
-func pinText(result client.WriteResult) string {
-	if len(result.Members) > 1 {
-		return "All members keep the classes and the functions of that revision until you apply the files of all of them."
+// adviceAfterUndo says what would end a rollback.
+func adviceAfterUndo(d *model.Deployment, result client.WriteResult) string {
+	const updateFiles = " Put the good version into your files first."
+	switch {
+	case d.Pin() != "":
+		return "The pin is " + d.Pin() + " again. It stays until you promote or apply another version."
+	case len(result.Members) > 1:
+		return "All members keep the classes and the functions of that revision until you apply the files of all of them." + updateFiles
 	}
-	return "It keeps the class and the functions of that revision until you apply a file that has this deployment."
+	return "It keeps the class and the functions of that revision until you apply a file that has this deployment." + updateFiles
 }

@@ -66,7 +66,7 @@ func (e *earlierTargets) resolve(ctx context.Context, t show.Target, conflict er
 	var obstacles []string
 	isCluster := t.Kind.Collection == client.Clusters
 	for _, p := range e.packages {
-		if !isCluster && slices.Contains(p.Dependencies, t.Name) {
+		if !isCluster && slices.Contains(model.DependencyNames(p.Dependencies), t.Name) {
 			obstacles = append(obstacles, "package/"+p.Name)
 		}
 	}

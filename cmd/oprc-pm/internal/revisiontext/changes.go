@@ -23,6 +23,7 @@ var codeFields = []string{"functions.provision_config.container_image", "functio
 func Cause(before, after model.Revision) (string, error) {
 	const enough = 3
 	changed, err := changesOf(before, after)
+	delete(changed, "package_version") // History names the version
 	names := append(imageChanges(before, after), slices.Sorted(maps.Keys(changed))...)
 	cause := strings.Join(names[:min(len(names), enough)], ", ")
 	if len(names) > enough {

@@ -22,6 +22,7 @@ func (m Members) History(key string, status *model.RolloutStatus) ([]Row, error)
 		if r := revisions[i]; len(m) > 1 && r.SharesGroupWith(&revisions[len(revisions)-1]) {
 			rows[i].Cause, err = m.cause(revisions[:i], r)
 		}
+		rows[i].Cause = withOrigin(rows[i].Revision)
 	}
 	return rows, err
 }

@@ -33,6 +33,15 @@ func History(revisions []model.Revision, status *model.RolloutStatus) ([]Row, er
 	return rows, nil
 }
 
+// withOrigin puts the revision's version, and the promotion that has brought it, in front of its cause.
+func withOrigin(r model.Revision) string {
+	origin := strings.Trim(r.PackageVersion+", "+r.Promotion, ", ")
+	if origin == "" {
+		return r.Cause
+	}
+	return strings.TrimSuffix("version "+origin+": "+r.Cause, ": ")
+}
+
 func resultOf(r model.Revision, status *model.RolloutStatus, isRolledBack bool) string {
 	switch {
 	case isRolledBack:

@@ -105,6 +105,9 @@ func (f *UnitFacts) versionOf(u model.UnitStatus) string {
 			text = images + " (" + text + ")"
 		}
 	}
+	if u.PackageVersion != "" {
+		text = u.PackageVersion + ": " + text
+	}
 	if u.Runs != "" {
 		return "changing to " + text
 	}

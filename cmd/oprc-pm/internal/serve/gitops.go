@@ -19,6 +19,7 @@ import (
 // gitopsOptions are the flags of gitops.
 type gitopsOptions struct {
 	namespaces []string
+	releasers  []string
 	kubeconfig string
 	grace      time.Duration
 }
@@ -42,6 +43,7 @@ pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled i
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.gitops(cmd.Context(), o) },
 	})
+	cmd.Flags().StringSliceVar(&o.releasers, "releasers", nil, "`NAMESPACES` whose resources may write protected deployments and clusters (default: none)")
 	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, each with the project for its documents (default: the namespace of the kubeconfig or pod)")
 	cmd.Flags().StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
 	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGracePeriod, "how long to keep a document after its resource stops describing it")
@@ -102,8 +104,13 @@ func (p commands) gitops(ctx context.Context, o gitopsOptions) error {
 		namespaces[namespace] = project
 	}
 	logger := p.textLogger()
+	for _, namespace := range o.releasers {
+		if _, isWatched := namespaces[namespace]; !isWatched {
+			return cli.Usagef("--releasers names %q, which --namespace does not", namespace)
+		}
+	}
 	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.Servers)
-	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, NewClient: p.lastingClient, Logger: logger, GracePeriod: o.grace})
+	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Releasers: o.releasers, NewClient: p.lastingClient, Logger: logger, GracePeriod: o.grace})
 }
 
 // lastingClient returns a client for a process that outlives its token. The client rereads the

@@ -33,7 +33,7 @@ var packageColumns = []Column[model.Package]{
 
 var deploymentColumns = []Column[model.Deployment]{
 	{"KEY", false, func(d model.Deployment, _ time.Time) string { return d.Key }},
-	{"PACKAGE", false, func(d model.Deployment, _ time.Time) string { return d.PackageName }},
+	{"PACKAGE", false, func(d model.Deployment, _ time.Time) string { return packageText(&d) }},
 	{"CLASS", false, func(d model.Deployment, _ time.Time) string { return d.ClassKey }},
 	{"CONDITION", false, func(d model.Deployment, _ time.Time) string { return ConditionText(d) }},
 	{"ENVIRONMENTS", false, func(d model.Deployment, _ time.Time) string { return environmentsText(d) }},
@@ -45,7 +45,7 @@ var deploymentColumns = []Column[model.Deployment]{
 	{"LAST ERROR", true, func(d model.Deployment, _ time.Time) string { return cli.Optional(d.Status).LastError }},
 	{"WHY", true, func(d model.Deployment, _ time.Time) string { return d.Summary().Why }},
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
-	{"PINNED TO", true, func(d model.Deployment, _ time.Time) string {
+	{"ROLLED BACK TO", true, func(d model.Deployment, _ time.Time) string {
 		if d.PinnedTo() == 0 {
 			return ""
 		}
@@ -53,6 +53,11 @@ var deploymentColumns = []Column[model.Deployment]{
 	}},
 	{"LAST BACKUP", true, sitetext.LastBackup},
 	{"GROUP", true, func(d model.Deployment, _ time.Time) string { return d.Group() }},
+}
+
+// packageText names a deployment's package, with the version that it pins.
+func packageText(d *model.Deployment) string {
+	return strings.TrimSuffix(d.PackageName+"@"+d.Pin(), "@")
 }
 
 // objectPlaces reports that objects are on a volume, or how many data grids hold them in memory.

@@ -74,6 +74,9 @@ func clusterStatus(c clusterRow) string {
 	if c.Health.Trouble.State == model.ClusterFailing {
 		status += ",failing"
 	}
+	if c.Protected {
+		status += ",protected"
+	}
 	if c.Draining {
 		return status + ",draining"
 	}

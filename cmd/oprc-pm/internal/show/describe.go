@@ -154,7 +154,7 @@ func metaText(m model.Meta) string {
 
 func (d *description) describePackage(ctx context.Context, pkg model.Package) error {
 	disabled := ""
-	if pkg.Disabled {
+	if pkg.IsDisabled() {
 		disabled = "yes"
 	}
 	d.fields("Package", pkg.Name, "Version", cli.Optional(pkg.Version),

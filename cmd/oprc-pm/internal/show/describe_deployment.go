@@ -169,7 +169,12 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 	if sites := dep.Sites(); sites != nil {
 		places = sites.ServingText()
 	}
-	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Class", dep.ClassKey, "Group", GroupText(dep.Group(), MembersOf(dep)),
+	protected := ""
+	if dep.IsProtected() {
+		protected = "yes"
+	}
+	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Pinned to", pinText(&dep), "Protected", protected,
+		"Class", dep.ClassKey, "Group", GroupText(dep.Group(), MembersOf(dep)),
 		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", targets, "Placed in", places,
 		"Requirements", requirementsText(dep.NFRRequirements), "Availability", availability,
 		"Generation", metaText(dep.Meta), "Observed", observed, "Rollout", rollout, "Next", next[0]}
@@ -197,6 +202,13 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 }
 
 // placesText names the places of a deployment.
+func pinText(d *model.Deployment) string {
+	if d.PackageVersion != d.Pin() {
+		return d.PackageVersion + ", but a rollback overrides that until the next promotion"
+	}
+	return d.PackageVersion
+}
+
 func placesText(places []model.PlacedCluster) string {
 	names := make([]string, len(places))
 	for i, p := range places {

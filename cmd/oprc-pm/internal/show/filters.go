@@ -121,7 +121,7 @@ func matchPackage(p model.Package, query url.Values) bool {
 	if pattern := query.Get("name_pattern"); !strings.Contains(p.Name, pattern) {
 		return false
 	}
-	if want, err := strconv.ParseBool(query.Get("disabled")); err == nil && want != p.Disabled {
+	if want, err := strconv.ParseBool(query.Get("disabled")); err == nil && want != p.IsDisabled() {
 		return false
 	}
 	tags := query.Get("tags")

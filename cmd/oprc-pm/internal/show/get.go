@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/jsonpath"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -28,7 +29,7 @@ type getOptions struct {
 	selectors   []string
 	noHeaders   bool
 	// path, if not nil, takes the documents in place of a listing.
-	path *pathPrinter
+	path *jsonpath.Printer
 }
 
 func (p commands) getCommand() *cobra.Command {
@@ -38,7 +39,8 @@ func (p commands) getCommand() *cobra.Command {
 		Short: "List resources, or show some by name",
 		Long: `List resources of a kind, or show some by name. The kinds are packages,
 deployments, classes, functions, clusters, units, revisions, events, records,
-runtimes, members and runtime-states.
+runtimes, members and runtime-states. get versions PACKAGE lists the versions of one
+package, with the deployments that pin each and the environments that run it.
 
 Records (older name: runtimes) are what the clusters themselves report as running, so
 every cluster is queried. A cluster that does not respond is named on stderr, and the
@@ -62,6 +64,7 @@ change is one line, in the format of the API.`,
   oprc-pm get deployment Record -o jsonpath='{.condition}'
   oprc-pm get events --type Warning --since 1h
   oprc-pm get events --cluster edge-1 --since 2026-01-02
+  oprc-pm get versions thumbs
   oprc-pm get revisions --deployment Record
   oprc-pm get records --cluster oaas-1
   oprc-pm get members -o json`,
@@ -72,7 +75,7 @@ change is one line, in the format of the API.`,
 		},
 	})
 	cmd.Flags().StringVarP(&o.output, "output", "o", cli.OutputTable, "table, wide, json, yaml, name or jsonpath=TEMPLATE")
-	cli.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, outputName, outputJSONPath+"=")
+	cli.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, jsonpath.OutputName, jsonpath.OutputJSONPath+"=")
 	cmd.Flags().BoolVar(&o.noHeaders, "no-headers", false, "print tables without their first line")
 	cmd.Flags().StringArrayVarP(&o.selectors, "selector", "l", nil, "clusters whose labels fit a `SELECTOR`, such as zone=eu,tier!=edge or 'zone in (eu,us)'; if it is repeated, all must fit")
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
@@ -85,11 +88,18 @@ change is one line, in the format of the API.`,
 }
 
 func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
-	targets, err := ParseTargets(args)
+	pkg, asksVersions, err := versionsOf(args)
 	if err != nil {
 		return err
 	}
-	if o.path, err = newPathPrinter(o.output); err != nil {
+	if o.path, err = jsonpath.NewPrinter(o.output); err != nil {
+		return err
+	}
+	if asksVersions {
+		return p.WithClient(func(c *client.Client) error { return p.getVersions(cmd.Context(), c, pkg, o) })
+	}
+	targets, err := ParseTargets(args)
+	if err != nil {
 		return err
 	}
 	if o.output == cli.OutputJSON && len(targets) > len(args) {
@@ -136,7 +146,7 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 			}
 		}
 		if o.path != nil {
-			return o.path.print(p.Env, len(targets) == 1 && targets[0].Name != "")
+			return o.path.Print(p.Env, len(targets) == 1 && targets[0].Name != "")
 		}
 		return nil
 	})
@@ -156,7 +166,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 		}
 		first, count = false, count+len(part.Items)
 		if o.path != nil {
-			return o.path.add(part.Items)
+			return o.path.Add(part.Items)
 		}
 		if isTable && g.kind.event == storage.KindDeployment {
 			if err := notes.Add(part.Items); err != nil {

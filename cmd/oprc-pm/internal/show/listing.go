@@ -10,6 +10,7 @@ import (
 	"net/url"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/jsonpath"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -85,7 +86,7 @@ func (l *Listing) Add(raws []json.RawMessage) error {
 			return err
 		}
 	}
-	if l.Output == cli.OutputJSON || l.Output == cli.OutputYAML || l.Output == outputName || len(raws) == 0 {
+	if l.Output == cli.OutputJSON || l.Output == cli.OutputYAML || l.Output == jsonpath.OutputName || len(raws) == 0 {
 		return out.Flush()
 	}
 	t, err := commands{l.Env}.tableFor(l.Kind, raws, l.Output)
@@ -104,7 +105,7 @@ func (l *Listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	var text []byte
 	var err error
 	switch {
-	case l.Output == outputName:
+	case l.Output == jsonpath.OutputName:
 		text = []byte(l.Kind.Singular + "/" + cli.Cell(l.Kind.key(raw)) + "\n")
 	case l.Output == cli.OutputJSON && l.single:
 		text, err = cli.IndentedJSON(raw, "")
@@ -136,7 +137,7 @@ func (l *Listing) End() {
 		l.Env.Printf("[]\n")
 	case l.Output == cli.OutputJSON:
 		l.Env.Printf("\n]\n")
-	case l.Output == cli.OutputYAML, l.Output == outputName:
+	case l.Output == cli.OutputYAML, l.Output == jsonpath.OutputName:
 	case l.count == 0:
 		l.Env.Errorf("no %s found\n", l.Kind.Name)
 	default:

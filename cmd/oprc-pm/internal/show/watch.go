@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/jsonpath"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -28,7 +29,7 @@ func (p commands) getWatch(cmd *cobra.Command, c *client.Client, groups []target
 		return cli.Usagef("%s cannot be watched; those that can are %s", g.kind.Name,
 			strings.Join(KindNames(func(k *Kind) bool { return k.event != "" }), ", "))
 	}
-	if o.output == cli.OutputYAML || o.output == outputName || o.path != nil {
+	if o.output == cli.OutputYAML || o.output == jsonpath.OutputName || o.path != nil {
 		return cli.Usagef("--watch prints tables or JSON, not %s", o.output)
 	}
 	if o.limit > 0 {

@@ -147,6 +147,10 @@ func (r *takeoverReport) planBack(survey etcd.Survey) {
 		r.problem("the takeover was finished, or never began: the legacy package manager would not find the running units")
 	}
 	for _, d := range survey.Deployments {
+		if d.PackageVersion != "" {
+			r.problem("deployment %s is pinned to version %s, which the legacy package manager ignores: it would use the latest of package %s; "+
+				"store that content as the latest, and remove the pin with promote --version latest", d.Key, d.PackageVersion, d.PackageName)
+		}
 		in := map[string]int{}
 		for _, u := range d.Units {
 			in[u.Cluster]++

@@ -1,4 +1,4 @@
-package documents
+package catalogue
 
 import (
 	"slices"
@@ -74,7 +74,11 @@ func ListDeployments(rq web.Request) error {
 	}
 	switch {
 	case view == web.ViewSummary:
-		list.Render, list.PageSizeFactor = rq.Node.Summaries.Append, summaryPages
+		list.PageSizeFactor = summaryPages
+		list.Render = func(dst, doc []byte) ([]byte, error) {
+			summary, err := rq.Node.Summaries.SummaryOf(doc)
+			return append(append(dst, web.ItemSeparator...), summary...), err
+		}
 	case wantsDerivedValues(rq):
 		list.Scan = scanWithDerivedValues(q)
 	}
@@ -125,3 +129,12 @@ func deploymentQuery(rq web.Request) (storage.DeploymentQuery, error) {
 // summaryPages is the factor by which a page of summaries may have more items than a page of full documents. A summary
 // is about a tenth of the size of a document.
 const summaryPages = 20
+
+// ListRuntimeStates answers GET /api/v1/runtime-states.
+func ListRuntimeStates(rq web.Request) error {
+	return rq.AnswerList(web.Listing{
+		Scan: func(r storage.Reader, from string, visit storage.Visit) error {
+			return storage.ListRuntimeStates(r, from, visit)
+		},
+	})
+}

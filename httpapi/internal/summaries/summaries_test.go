@@ -1,4 +1,4 @@
-package web
+package summaries
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 // TestSummaryCache: a summary is made again when the document changed, and what is kept is bounded.
 func TestSummaryCache(t *testing.T) {
 	t.Parallel()
-	var c SummaryCache
+	var c Cache
 	summary := func(doc string) []byte {
 		t.Helper()
 		text, err := c.SummaryOf([]byte(doc))

@@ -1,4 +1,4 @@
-package documents
+package catalogue
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ func summarizePackage(r storage.Reader, name string, doc []byte) ([]byte, error)
 		return nil, fmt.Errorf("read package %q: %w", name, err)
 	}
 	s := packageSummary{
-		Name: p.Name, Version: p.Version, Disabled: p.Disabled, ResourceVersion: p.ResourceVersion, UpdatedAt: p.UpdatedAt,
+		Name: p.Name, Version: p.Version, Disabled: p.IsDisabled(), ResourceVersion: p.ResourceVersion, UpdatedAt: p.UpdatedAt,
 		Classes: make([]string, len(p.Classes)), Functions: len(p.Functions), Dependencies: append([]string{}, p.Dependencies...),
 	}
 	for i, class := range p.Classes {
@@ -90,4 +90,16 @@ func answerYAML(rq web.Request, text []byte) error {
 	rq.Ctx.SetContentType(web.ContentTypeYAML)
 	rq.Ctx.Response.SetBodyRaw(text)
 	return nil
+}
+
+// GetPackage answers GET /api/v1/packages/{name}.
+func GetPackage(rq web.Request, name string) error {
+	view, err := rq.QueryView(web.ViewFull, web.ViewYAML)
+	if err != nil {
+		return err
+	}
+	if view == web.ViewYAML {
+		return answerPackageYAML(rq, name)
+	}
+	return answerDocument(rq, "package", storage.PackagePrefix, name)
 }

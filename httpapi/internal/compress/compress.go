@@ -1,4 +1,5 @@
-package web
+// Package compress compresses large responses with gzip, for the clients that accept it.
+package compress
 
 import (
 	"bytes"
@@ -30,14 +31,14 @@ func negotiateGzip(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-// CompressResponse compresses a large JSON response with gzip. Documents with an ETag stay uncompressed, because the
-// ETag describes their exact bytes. Streams are compressed as they are written, see compressStream.
-func CompressResponse(ctx *fasthttp.RequestCtx) {
+// Response compresses a large JSON response with gzip. Documents with an ETag stay uncompressed, because the
+// ETag describes their exact bytes. Streams are compressed as they are written, see Stream.
+func Response(ctx *fasthttp.RequestCtx) {
 	r := &ctx.Response
 	if r.IsBodyStream() || len(r.Body()) < minCompressBytes {
 		return
 	}
-	if len(r.Header.PeekBytes(HeaderETag)) > 0 || string(r.Header.ContentType()) != ContentTypeJSON || !negotiateGzip(ctx) {
+	if len(r.Header.Peek(fasthttp.HeaderETag)) > 0 || string(r.Header.ContentType()) != "application/json" || !negotiateGzip(ctx) {
 		return
 	}
 	var out bytes.Buffer
@@ -49,10 +50,10 @@ func CompressResponse(ctx *fasthttp.RequestCtx) {
 	r.SetBodyRaw(out.Bytes())
 }
 
-// compressStream wraps a streamed body in gzip, if the client accepts that. fasthttp's own compression is not used,
+// Stream wraps a streamed body in gzip, if the client accepts that. fasthttp's own compression is not used,
 // because it would make a truncated body look complete.
-func (rq Request) compressStream(body io.ReadCloser) io.ReadCloser {
-	if !negotiateGzip(rq.Ctx) {
+func Stream(ctx *fasthttp.RequestCtx, body io.ReadCloser) io.ReadCloser {
+	if !negotiateGzip(ctx) {
 		return body
 	}
 	p := &gzipStream{ReadCloser: body, piece: make([]byte, 32<<10), compressor: gzipWriters.Get().(*gzip.Writer)}

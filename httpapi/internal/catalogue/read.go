@@ -1,4 +1,4 @@
-package documents
+package catalogue
 
 import (
 	"sync"
@@ -68,4 +68,9 @@ func answerDocument(rq web.Request, kind, prefix, name string) error {
 	}
 	rq.Ctx.SetContentType(web.ContentTypeJSON)
 	return nil
+}
+
+// GetRuntimeState answers GET /api/v1/runtime-states/{key}.
+func GetRuntimeState(rq web.Request, key string) error {
+	return answerDocument(rq, "runtime state", storage.RuntimeStatePrefix, key)
 }

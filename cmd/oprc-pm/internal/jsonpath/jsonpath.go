@@ -1,4 +1,5 @@
-package show
+// Package jsonpath checks the output formats of get, and prints what a JSONPath template selects of documents.
+package jsonpath
 
 import (
 	"encoding/json"
@@ -13,34 +14,34 @@ import (
 
 // The formats that only get has, as kubectl has them.
 const (
-	outputName     = "name"
-	outputJSONPath = "jsonpath"
+	OutputName     = "name"
+	OutputJSONPath = "jsonpath"
 )
 
-// pathPrinter collects documents, and prints what a JSONPath template selects of them.
-type pathPrinter struct {
+// Printer collects documents, and prints what a JSONPath template selects of them.
+type Printer struct {
 	template *jsonpath.JSONPath
 	items    []any
 }
 
-// newPathPrinter checks a value of -o. It returns a printer if that is jsonpath=TEMPLATE, and else nil.
-func newPathPrinter(output string) (printer *pathPrinter, err error) {
+// NewPrinter checks a value of -o. It returns a printer if that is jsonpath=TEMPLATE, and else nil.
+func NewPrinter(output string) (printer *Printer, err error) {
 	switch format, text, _ := strings.Cut(output, "="); {
-	case format == outputJSONPath && text == "":
+	case format == OutputJSONPath && text == "":
 		return nil, cli.Usagef("--output jsonpath needs a template, such as -o jsonpath='{.items[*].name}'")
-	case format == outputJSONPath:
-		printer = &pathPrinter{template: jsonpath.New("output").AllowMissingKeys(true), items: []any{}}
+	case format == OutputJSONPath:
+		printer = &Printer{template: jsonpath.New("output").AllowMissingKeys(true), items: []any{}}
 		if err := printer.template.Parse(text); err != nil {
 			return nil, cli.Usagef("--output %s: %v", output, err)
 		}
-	case output != outputName && cli.CheckOutput(output) != nil:
+	case output != OutputName && cli.CheckOutput(output) != nil:
 		return nil, cli.Usagef("--output %q is not one of table, wide, json, yaml, name, jsonpath=TEMPLATE", output)
 	}
 	return printer, nil
 }
 
-// add keeps documents. Whole numbers stay whole, so that they print and compare exactly.
-func (j *pathPrinter) add(raws []json.RawMessage) error {
+// Add keeps documents. Whole numbers stay whole, so that they print and compare exactly.
+func (j *Printer) Add(raws []json.RawMessage) error {
 	for _, raw := range raws {
 		var item any
 		if err := kubejson.Unmarshal(raw, &item); err != nil {
@@ -51,8 +52,8 @@ func (j *pathPrinter) add(raws []json.RawMessage) error {
 	return nil
 }
 
-// print applies the template to the first document if single is set, and else to {"items": [...]}.
-func (j *pathPrinter) print(env *cli.Env, single bool) error {
+// Print applies the template to the first document if single is set, and else to {"items": [...]}.
+func (j *Printer) Print(env *cli.Env, single bool) error {
 	var data any = map[string]any{"items": j.items}
 	if single {
 		data = j.items[0]
