@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -31,7 +32,8 @@ const noticeTime = 8 * time.Hour
 // slowConfig stretches the polls, which would otherwise take nearly all the time of the test.
 func (w *world) slowConfig() control.Config {
 	cfg := control.DefaultConfig()
-	const probe, week = noticeTime * 3 / 4, 7 * day // a recovery takes one short and one long interval
+	const week = 7 * day
+	probe := cmp.Or(w.probeInterval, noticeTime*3/4) // a recovery takes one short and one long interval
 	h, d := &cfg.Health, &cfg.Dispatch
 	h.Interval, h.OpenTimeout, h.RetryTimeout, h.MaxOpenInterval = probe, probe/6, probe/6, probe/6
 	d.ResyncInterval = 100 * 365 * day // a resync would hide a lost wake-up

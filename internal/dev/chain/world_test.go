@@ -43,6 +43,8 @@ type world struct {
 	// machineChangedAt is when a site last died, fell sick or came back.
 	machineChangedAt time.Time
 	pollsEachTick    bool
+	// probeInterval is that of the health probes, if it is not 0.
+	probeInterval time.Duration
 	// backupsToday counts those before changes.
 	backupsToday atomic.Int32
 	// watchers are called after each tick.
