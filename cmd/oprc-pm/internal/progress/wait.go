@@ -312,8 +312,8 @@ func (r *rollout) outcomeOf(key string) (passed bool, err error) {
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
 	}
 	excused := d.RolloutStatus.ExcusedClusters()
-	for _, u := range r.sorted(key) {
-		lacksModules := u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed
+	for _, u := range r.sorted(key, model.UnitDown) {
+		lacksModules := u.Modules.State == model.ModulesFailed
 		triedRevision := u.Revision == d.Revision && !u.Untried
 		if lacksModules && triedRevision && !slices.Contains(excused, u.Cluster) {
 			return false, &moduleError{u}

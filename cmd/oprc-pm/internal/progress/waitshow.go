@@ -3,7 +3,6 @@ package progress
 import (
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -45,11 +44,20 @@ func (r *rollout) table() cli.Table {
 	return t
 }
 
-func (r *rollout) sorted(key string) []model.UnitStatus {
-	ids := slices.Sorted(maps.Keys(r.units[key]))
+// sorted returns a deployment's units, sorted by cluster. If phases are given, it returns only the units in one of them,
+// which costs far less for a deployment at a thousand sites.
+func (r *rollout) sorted(key string, phases ...model.UnitPhase) []model.UnitStatus {
+	all := r.units[key]
+	var ids []string
+	for id := range all {
+		if len(phases) == 0 || slices.Contains(phases, all[id].Phase) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	units := make([]model.UnitStatus, len(ids))
 	for i, id := range ids {
-		units[i] = r.units[key][id]
+		units[i] = all[id]
 	}
 	return units
 }
@@ -99,7 +107,7 @@ func (r *rollout) newsOf(rel release) (news, text string) {
 // news returns the reason why a deployment is waited for, or that it runs, and the text to print for
 // that. The same reason in another cluster is no news. Both are empty if nothing is in its way.
 func (r *rollout) news(key string) (news, text string) {
-	d, units := r.deployments[key], r.sorted(key)
+	d := r.deployments[key]
 	if d.ObservedGeneration < d.Generation {
 		return "", ""
 	}
@@ -107,6 +115,7 @@ func (r *rollout) news(key string) (news, text string) {
 		text = strings.TrimSuffix(": "+sites.String()+"; "+waveNews(d), "; ")
 		return show.ConditionText(d) + text, text
 	}
+	units := r.sorted(key)
 	if d.Condition == model.DeploymentRunning {
 		phases := make([]string, len(units))
 		for i, u := range units {
