@@ -78,10 +78,10 @@ type ClusterConfig struct {
 	Sites *SiteAccess `json:"-"`
 
 	// The remaining fields are used for placing deployments; see model.Cluster.
-	Labels           map[string]string
-	Environments     []string
+	Labels       map[string]string
+	Environments []string
 	// Protected protects the cluster. False leaves the stored protection as it is.
-	Protected bool
+	Protected        bool
 	Weight, Capacity *uint32
 }
 

@@ -174,6 +174,8 @@ func TestADependentWaitsForItsDependency(t *testing.T) {
 		waited := s.feed(s.dev, cli.ExitUnavailable, next, "apply -f - -f dev.yml --version 2.0.0 --wait=1h")
 		contains(t, waited.err, "no stored version of codec satisfies ^2", "dev-1", waits)
 		s.wantImage("resize", "1.3", "dev-1")
+		// The two classes that the release leaves unchanged do not make dev count for the new version.
+		equal(t, s.as(s.dev, cli.ExitOK, "get versions thumbs -o jsonpath={.items[0].runs_in}{.items[1].runs_in[*].environment}"), "[]dev staging")
 		s.as(s.dev, cli.ExitOK, newCodec)
 		s.as(s.dev, cli.ExitOK, "rollout status resize-dev --wait")
 		s.wantImage("resize", "2", "dev-1")

@@ -81,8 +81,10 @@ type versionUses struct {
 }
 
 type clusterUse struct {
-	versions  []string
-	isOffline bool
+	// versions are those that some unit runs. lacking are the pins that some unit has yet to get. A class that a release
+	// leaves unchanged runs the new version at once, so the cluster counts for it only when the other classes have it too.
+	versions, lacking []string
+	isOffline         bool
 }
 
 func (u *versionUses) add(r storage.Reader, key string) error {
@@ -105,6 +107,9 @@ func (u *versionUses) add(r storage.Reader, key string) error {
 	units, err := storage.DecodeUnits(r, key)
 	for i := range units {
 		use := u.cluster(&d, units[i].Cluster)
+		if units[i].Phase != model.UnitDeleting && (units[i].PackageVersion != d.Pin() || !units[i].RunsVersion()) {
+			use.lacking = append(use.lacking, d.Pin())
+		}
 		switch unit := &units[i]; {
 		case unit.RunsVersion():
 			use.versions = append(use.versions, unit.PackageVersion)
@@ -134,7 +139,7 @@ func (u *versionUses) spans(version string) []model.VersionSpan {
 	for _, environment := range slices.Sorted(maps.Keys(u.clusters)) {
 		span := model.VersionSpan{Environment: environment, Total: len(u.clusters[environment])}
 		for _, use := range u.clusters[environment] {
-			if slices.Contains(use.versions, version) {
+			if slices.Contains(use.versions, version) && !slices.Contains(use.lacking, version) {
 				span.Clusters++
 				if use.isOffline {
 					span.Offline++
