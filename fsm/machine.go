@@ -150,6 +150,8 @@ type applier struct {
 	project string
 	// together: the command is one of several that are checked by their combined result.
 	together bool
+	// imports: an earlier one of those commands has stored a version from an export.
+	imports bool
 	// heldBefore is the usage before those commands, for each project that they may grow.
 	heldBefore map[string]model.ProjectUsage
 	// leads: the current command comes from the leader itself.

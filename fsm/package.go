@@ -96,12 +96,12 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 	if !slices.ContainsFunc(c.Dependencies, func(d string) bool { return !slices.Contains(before, d) }) {
 		return nil, nil // Only a new dependency can close a cycle.
 	}
-	return a.checkCycle(c.Name, c.Dependencies)
+	return a.checkCycle(c.Name, c.Dependencies, !c.Force)
 }
 
 // checkCycle enforces that a package does not reach itself through these dependencies.
-func (a *applier) checkCycle(pkg string, dependencies []string) (*storage.Result, error) {
-	path, err := a.findCycle(pkg, dependencies)
+func (a *applier) checkCycle(pkg string, dependencies []string, withPins bool) (*storage.Result, error) {
+	path, err := a.findCycle(pkg, dependencies, withPins)
 	if err != nil || path == nil {
 		return nil, err
 	}
@@ -116,9 +116,10 @@ func (a *applier) checkCycle(pkg string, dependencies []string) (*storage.Result
 const maxShownCycle = 8
 
 // findCycle returns the path from a package through its new dependencies back to itself, or nil. It follows the
-// dependencies of each latest package, and of the versions that deployments pin. A cycle is only possible if something
-// depends on the package.
-func (a *applier) findCycle(pkg string, added []string) ([]string, error) {
+// dependencies of each latest package, and, with withPins, those of the versions that deployments pin. A rollback can
+// close a cycle through a pin, so an import must not count those. A cycle is only possible if something depends on the
+// package.
+func (a *applier) findCycle(pkg string, added []string, withPins bool) ([]string, error) {
 	dependants, err := a.dependants(pkg, 1)
 	if err != nil || len(dependants) == 0 {
 		return nil, err
@@ -142,9 +143,11 @@ func (a *applier) findCycle(pkg string, added []string) ([]string, error) {
 			if err != nil {
 				return nil, fmt.Errorf("read package %s: %w", dependency, err)
 			}
-			pinned, err := a.pinnedDependencies(dependency)
-			if err != nil {
-				return nil, err
+			var pinned []string
+			if withPins {
+				if pinned, err = a.pinnedDependencies(dependency); err != nil {
+					return nil, err
+				}
 			}
 			path, err := visit(dependency, append(terms.dependencies, pinned...))
 			if err != nil {

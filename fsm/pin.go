@@ -100,7 +100,8 @@ func (a *applier) checkGuards(c storage.PutDeployment, old stored, change guardC
 	if rejected, err := a.checkProtectedPlaces(c.Key, old, change, fields); rejected != nil || err != nil {
 		return rejected, err
 	}
-	if change.newPin != change.oldPin && isPinned && fields.Rollout.ReturnTo == 0 {
+	isNewPin := isPinned && change.newPin != change.oldPin
+	if isNewPin && fields.Rollout.ReturnTo == 0 && !a.imports {
 		if rejected, err := a.checkPinnedCycle(c.Package, change.after.Version); rejected != nil || err != nil {
 			return rejected, err
 		}
@@ -116,7 +117,7 @@ func (a *applier) checkPinnedCycle(pkg, version string) (*storage.Result, error)
 	if err != nil || len(dependencies) == 0 {
 		return nil, err
 	}
-	return a.checkCycle(pkg, dependencies)
+	return a.checkCycle(pkg, dependencies, true)
 }
 
 // checkGroup enforces that a deployment agrees with the other members of its group, in its protection and its pin. An

@@ -40,7 +40,7 @@ func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage
 		case storage.PutDeployment:
 			deployments = append(deployments, c)
 		case storage.PutVersion:
-			versions = append(versions, c)
+			versions, b.imports = append(versions, c), b.imports || c.Imported
 		}
 	}
 	if rejected, err := b.checkGroupsTogether(deployments); rejected != nil || err != nil {

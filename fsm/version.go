@@ -113,19 +113,18 @@ var versionMember = regexp.MustCompile(`"package_version":"([^"]+)"`)
 // namedVersions returns the versions that the deployments of a package, or their revisions, name.
 func (a *applier) namedVersions(pkg string) (map[string]bool, error) {
 	named := map[string]bool{}
-	read := func(_, document []byte) (bool, error) {
-		for _, match := range versionMember.FindAllSubmatch(document, -1) {
-			named[string(match[1])] = true
-		}
-		return true, nil
-	}
 	err := storage.ByPackage.Scan(a.tx, pkg, "", func(key string) (bool, error) {
 		document, err := a.tx.Get(storage.DeploymentKey(key))
 		if err != nil {
 			return false, err
 		}
 		named[storage.DeploymentGuards(document).Version] = true
-		return true, storage.ScanPrefix(a.tx, storage.RevisionsOf(key), read)
+		return true, storage.ScanPrefix(a.tx, storage.RevisionsOf(key), func(_, revision []byte) (bool, error) {
+			for _, match := range versionMember.FindAllSubmatch(revision, -1) {
+				named[string(match[1])] = true
+			}
+			return true, nil
+		})
 	})
 	return named, err
 }

@@ -176,7 +176,7 @@ var causes = []cause{
 		find:   func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
 	},
 	{
-		level: VerdictWarning, reason: ReasonConstraintUnmet, atCluster: "DEPLOYMENTS run beside a dependency that does not fit",
+		level: VerdictWarning, reason: ReasonConstraintUnmet, atCluster: "the constraints of DEPLOYMENTS are not met",
 		advice: "The cluster runs a version of a dependency that the [constraint](versions.md#constraints) rules out, often after a rollback. Promote a version of either package that fits.",
 		find:   func(u *UnitStatus) string { return u.UnmetConstraint },
 	},

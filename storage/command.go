@@ -35,7 +35,7 @@ type PutPackage struct {
 	Tags         []string
 	Dependencies []string
 	Classes      []string
-	// Force stores the package even if that removes deployed classes. Their deployments keep
+	// Force stores the package even if that closes a cycle through a pinned version, or removes deployed classes. Their deployments keep
 	// running unchanged, and report the missing class.
 	Force bool
 }

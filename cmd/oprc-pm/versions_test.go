@@ -183,5 +183,66 @@ func TestADependentWaitsForItsDependency(t *testing.T) {
 		// A rollback never waits, and the verdict tells of the mismatch.
 		s.as(s.dev, cli.ExitOK, "rollout undo resize-dev --wait")
 		contains(t, s.as(s.dev, cli.ExitOK, "describe site dev-1"), "Warning", "thumbs 1.3.2 needs codec ^1.2, and deployment codec-dev runs 2.0.0")
+		contains(t, s.as(s.dev, cli.ExitOK, "describe deployment resize-dev"), "in dev-1, thumbs 1.3.2 needs codec ^1.2")
 	})
+}
+
+// Fault: A deployment is rolled back to a revision from before its first pin.
+// Expected: Its file does not end that rollback, a promotion does, and the messages say so.
+func TestARollbackToBeforeTheFirstPin(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		server := startNode(t)
+		run := commandsAt(t, server)
+		const protected = "{key: web-prod, class_key: Page, target_envs: [oaas-2], protected: true}"
+		run(cli.ExitOK, webWith("1", webProd), "apply -f - --wait")
+		run(cli.ExitOK, webWith("2", protected), "apply -f - --version 2.0.0 --wait")
+		undone := run(cli.ExitOK, "", "rollout undo web-prod --wait")
+		if contains(t, undone, "web:2 → web:1", "until you promote or apply a version"); strings.Contains(undone, "not set") {
+			t.Errorf("the pin and the protection stay, but undo prints:\n%s", undone)
+		}
+		run(cli.ExitOK, webWith("2", protected)+"version: 2.0.0", "apply -f - --wait")
+		contains(t, run(cli.ExitOK, "", "describe deployment web-prod"), "which had no pin", "web:1")
+		run(cli.ExitOK, webWith("3")+"version: 3.0.0", "apply -f -")
+		contains(t, run(cli.ExitNotFound, "", "promote web --to web-prod --version 3.0.0"), "store it with apply --version first")
+		run(cli.ExitOK, webWith("3"), "apply -f - --version 3.0.0")
+		contains(t, run(cli.ExitOK, "", "promote web --to web-prod --version 3.0.0 --wait"), "ends its rollback")
+		contains(t, run(cli.ExitOK, "", "get units"), "3.0.0: web:3")
+
+		// The field disabled belongs to the package, so it is stored also if the latest stays.
+		for _, disabled := range []string{"true", "false"} {
+			run(cli.ExitOK, webWith("2")+"disabled: "+disabled, "apply -f - --version 2.0.0")
+			equal(t, run(cli.ExitOK, "", "get package web -o jsonpath={.version}:{.disabled}"), "3.0.0:"+strings.TrimSuffix(disabled, "false"))
+		}
+	})
+}
+
+// Fault: A rollback closes a cycle of dependencies through a pinned version, which a promotion may not do.
+// Expected: The export can still be imported and rehearsed.
+func TestAnExportWithACycleThroughAPin(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	run := commandsAt(t, server)
+	run(cli.ExitOK, "name: lib", "apply -f -")
+	run(cli.ExitOK, webWith("1", webProd)+"dependencies: [lib]", "apply -f - --version 1.0.0 --wait")
+	contains(t, run(cli.ExitUsage, "{name: lib, dependencies: [web]}", "apply -f -"), "cycle")
+	run(cli.ExitOK, webWith("2", webProd), "apply -f - --version 2.0.0 --wait")
+	run(cli.ExitOK, "{name: lib, dependencies: [web]}", "apply -f -")
+	contains(t, run(cli.ExitUsage, "", "promote web --to web-prod --version 1.0.0"), "cycle")
+	run(cli.ExitOK, "", "rollout undo web-prod --wait")
+	run(cli.ExitOK, "{name: web, deployments: ["+webProd+"]}", "apply -f -")
+	exported, other := exportOf(t, server), startNode(t)
+	commandsAt(t, other)(cli.ExitOK, exported, "import -f -")
+	wantPin(t, other, "web-prod", "1.0.0")
+	addSim(t, server, "oaas-9") // an export lacks the clusters of the settings
+	run(cli.ExitOK, "", "rehearse --lose oaas-9 --from-export "+writeBelow(t, t.TempDir(), "export.yml", exportOf(t, server)))
+}
+
+// A wait for a dependency has no deadline, so a rehearsal does not wait for its end, and calls it no harm.
+func TestARehearsalBesideAWaitForADependency(t *testing.T) {
+	t.Parallel()
+	run := commandsAt(t, startNode(t))
+	run(cli.ExitOK, strings.NewReplacer("web", "lib", "Page", "Lib").Replace(webWith("1", webProd)), "apply -f - --version 1.0.0 --wait")
+	run(cli.ExitOK, webWith("1", webProd)+"dependencies: ['lib@^1']", "apply -f - --version 1.0.0 --wait")
+	run(cli.ExitOK, webWith("2", webProd)+"dependencies: ['lib@^2']", "apply -f - --version 2.0.0")
+	contains(t, run(cli.ExitOK, "", "rehearse --lose oaas-1"), "no unit changes", "web 2.0.0 needs lib ^2")
 }

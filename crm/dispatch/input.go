@@ -170,7 +170,9 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	case view.Health.Agent != nil && c.r.deps.SinceLastAnswer != nil:
 		f.site.SinceLastAnswer = c.r.deps.SinceLastAnswer(cluster)
 	}
-	f.site.InOutage, f.site.Environments, f.site.Index = f.outage != nil, view.Spec.Environments, view.Spec.ResourceVersion
+	f.site.InOutage = f.outage != nil
+	f.site.Environments = view.Spec.Environments
+	f.site.Index = view.Spec.ResourceVersion
 	if text := view.Spec.Window; text != "" {
 		if c.windows[text] == nil {
 			c.windows[text] = model.WindowOf(text)

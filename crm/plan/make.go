@@ -82,7 +82,9 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	}
 	slices.Sort(w.stranded)
 	shortfall, needsAccess := w.shortfall()
-	plan.Stranded, plan.StrandedReason, plan.Shortfall = w.stranded, w.whyStays(), shortfall
+	plan.Stranded = w.stranded
+	plan.StrandedReason = w.whyStays()
+	plan.Shortfall = shortfall
 	plan.Requirements = w.requirements()
 	w.explain(&plan)
 	if plan.UnknownWithStandIn = w.stoodIn(plan.UnknownEnvs); w.presentPlaces() == 0 {

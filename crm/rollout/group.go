@@ -141,7 +141,9 @@ func (r *round) repair(c *Cluster, p part, step *Step) {
 	due, alone := DueGood, *p.Cluster
 	switch {
 	case c.Has == HasUpdate && !r.abandoned():
-		due, alone.GoodHold, alone.GoodNeed = DueUpdate, p.UpdateHold, p.UpdateNeed
+		due = DueUpdate
+		alone.GoodHold = p.UpdateHold
+		alone.GoodNeed = p.UpdateNeed
 	case r.Good == 0, p.of.isNew():
 		return
 	}

@@ -85,7 +85,9 @@ func WithAllowedPlacement(target model.Revision, now *model.Deployment, cluster 
 	d := &target.Deployment
 	for _, name := range slices.Concat(d.TargetEnvs, d.AvailableEnvs) {
 		if c := cluster(name); c.IsProtected() {
-			d.Placement, d.TargetEnvs, d.AvailableEnvs = now.Placement, now.TargetEnvs, now.AvailableEnvs
+			d.Placement = now.Placement
+			d.TargetEnvs = now.TargetEnvs
+			d.AvailableEnvs = now.AvailableEnvs
 			return target, name
 		}
 	}

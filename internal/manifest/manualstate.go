@@ -77,8 +77,13 @@ func paused(d model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paus
 // functions of the revision that it returned to, instead of following its package. The result is "" if the deployment
 // was not rolled back.
 func RollbackNotice(d model.Deployment) string {
-	if d.PinnedTo() == 0 {
+	switch {
+	case d.PinnedTo() == 0:
 		return ""
+	case d.Pin() != "":
+		return fmt.Sprintf("was rolled back to revision %d, and keeps version %s until another one is promoted or applied", d.PinnedTo(), d.Pin())
+	case d.PackageVersion != "":
+		return fmt.Sprintf("was rolled back to revision %d, which had no pin, and keeps that revision's class and functions until a version is promoted or applied", d.PinnedTo())
 	}
 	kept := "class and functions"
 	if d.PinnedClass() == nil {

@@ -107,6 +107,9 @@ func (r *Report) evaluate(first, last fleetSnapshot) {
 		}
 		for _, kind := range []string{model.ConditionProgressing, model.ConditionPlanned} {
 			c := conditionOf(d, kind)
+			if kind == model.ConditionProgressing && awaitsDependency(d) {
+				c.Reason, c.Message = string(model.CauseDependency), d.RolloutStatus.Message
+			}
 			if !stuck(c) || isShort && c.Reason == model.ReasonStranded {
 				continue
 			}
@@ -117,7 +120,9 @@ func (r *Report) evaluate(first, last fleetSnapshot) {
 					u.Reason = string(s.Cause) // no user has asked for this pause
 				}
 			}
-			u.Before = former != nil && former.Generation == d.Generation && conditionOf(former, kind).Reason == c.Reason
+			if former != nil && former.Generation == d.Generation {
+				u.Before = conditionOf(former, kind).Reason == c.Reason || awaitsDependency(former) && awaitsDependency(d)
+			}
 			r.Unfinished = append(r.Unfinished, u)
 			r.Harmful = r.Harmful || !u.Before && !WaitsForUser(u.Reason)
 		}
@@ -137,10 +142,14 @@ func stuck(c model.Condition) bool {
 	return WaitsForUser(c.Reason)
 }
 
-// WaitsForUser reports whether a condition's reason is a pause that a user asked for. Such a pause does not count as
-// harmful.
+// WaitsForUser reports whether a condition's reason is a pause that a user asked for, or a wait for a dependency that
+// a user has yet to release. Neither counts as harmful.
 func WaitsForUser(reason string) bool {
-	return reason == string(model.RolloutPaused) || reason == string(model.RolloutAwaitingApproval)
+	return reason == string(model.RolloutPaused) || reason == string(model.RolloutAwaitingApproval) || reason == string(model.CauseDependency)
+}
+
+func awaitsDependency(d *model.Deployment) bool {
+	return d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseDependency
 }
 
 // shortage reports whether a deployment runs in too few clusters.

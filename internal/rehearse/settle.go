@@ -88,7 +88,11 @@ func (r *rehearsal) underWay(now fleetSnapshot) bool {
 func rolls(d *model.Deployment) bool {
 	c := conditionOf(d, model.ConditionProgressing)
 	s := d.RolloutStatus
-	return c.Status == model.ConditionTrue && s != nil && s.Phase == model.RolloutProgressing && s.Cause != model.CauseFrozen
+	if c.Status != model.ConditionTrue || s == nil || s.Phase != model.RolloutProgressing {
+		return false
+	}
+	// These waits have no deadline. If the dependency is on its way, its own rollout counts.
+	return s.Cause != model.CauseFrozen && !awaitsDependency(d)
 }
 
 // willLeave reports whether failover will move a deployment out of an unhealthy cluster, once the cluster has been

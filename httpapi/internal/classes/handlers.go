@@ -24,7 +24,9 @@ type Handlers struct {
 // NewHandlers returns Handlers with all slots free. It opens no connection.
 func NewHandlers(cfg web.Config, service *grids.Service) *Handlers {
 	h := &Handlers{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service, publishing: make(chan struct{}, 1)}
-	h.callSlots.gridLimits, h.readSlots.gridLimits, h.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
+	h.callSlots.gridLimits = callLimits
+	h.readSlots.gridLimits = readLimits
+	h.transferSlots.gridLimits = TransferLimits
 	h.backupSlots.gridLimits = readLimits
 	return h
 }

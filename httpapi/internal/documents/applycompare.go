@@ -211,7 +211,9 @@ func (c comparison) deployment(pins *plans.Pins, alone []model.Deployment) error
 	command.KeepOwner = !mayMove
 	one.command = command
 	guards := storage.DeploymentGuards(command.Document)
-	guards.Version, guards.Protected, guards.StatesProtected = wanted.PackageVersion, wanted.IsProtected(), wanted.IsProtected()
+	guards.Version = wanted.PackageVersion
+	guards.Protected = wanted.IsProtected()
+	guards.StatesProtected = wanted.IsProtected()
 	return finish(c, one, stored, guards.Into(command.Document), *wanted, model.ParseDeployment, model.EncodeDeployment)
 }
 

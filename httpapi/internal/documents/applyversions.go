@@ -51,6 +51,7 @@ func (c comparison) packagesAndVersions(set *manifest.Set) (*plans.Pins, error) 
 	var latest, versions []model.Package
 	for i := range set.Packages {
 		p := &set.Packages[i]
+		disabled := p.Disabled
 		if err := plans.KeepDisabled(c.r, p); err != nil {
 			return nil, err
 		}
@@ -59,7 +60,9 @@ func (c comparison) packagesAndVersions(set *manifest.Set) (*plans.Pins, error) 
 		case err != nil:
 			return nil, err
 		case why != "":
-			c.unchanged["package/"+p.Name] = true
+			if err := c.onlyDisabled(p.Name, disabled); err != nil {
+				return nil, err
+			}
 			c.notes = append(c.notes, model.Problem{Path: "package/" + p.Name, Message: "the latest stays as it is, because " + why})
 		default:
 			if err := c.pkg(*p); err != nil {
@@ -75,6 +78,18 @@ func (c comparison) packagesAndVersions(set *manifest.Set) (*plans.Pins, error) 
 		return nil, err
 	}
 	return plans.NewPins(c.r, latest, append(versions, set.Versions...)), nil
+}
+
+// onlyDisabled leaves the latest of a package as it is, except for a disabled that the files state. That field belongs to
+// the package, and not to a version.
+func (c comparison) onlyDisabled(name string, disabled *bool) error {
+	stored, err := web.StoredDocuments{Reader: c.r}.GetPackage(context.Background(), name)
+	if err != nil || disabled == nil || *disabled == stored.IsDisabled() {
+		c.unchanged["package/"+name] = true
+		return err
+	}
+	stored.Disabled = disabled
+	return c.pkg(stored.WithStoredSwitches())
 }
 
 // whyLatestStays says why a package that is applied as a version does not become the latest, or returns "". So such an
@@ -135,7 +150,7 @@ func (f *prediction) checkConstraints(rq web.Request, a *applyRequest, before, a
 	for i := range f.objects {
 		switch put := f.objects[i].command.(type) {
 		case storage.PutPackage:
-			changed[put.Name] = changed[put.Name]
+			changed[put.Name] = slices.Clip(changed[put.Name]) // a package needs an entry, also without deployments
 		case storage.PutDeployment:
 			if f.objects[i].outcome != storage.Unchanged {
 				changed[put.Package] = append(changed[put.Package], put.Key)

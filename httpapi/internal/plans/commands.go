@@ -70,6 +70,7 @@ func AsOne(part []storage.Command) storage.Command {
 	return storage.Together{Commands: part}
 }
 
+// PutVersions returns the commands that store each package as the version that it names.
 func PutVersions(versions []model.Package) (commands []storage.Command, _ error) {
 	for _, version := range versions {
 		put, err := storage.NewPutVersion(version)

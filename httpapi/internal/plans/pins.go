@@ -153,7 +153,9 @@ func (p *Pins) statedVersion(d, stored *model.Deployment, isInFile bool) (*model
 	usesPackage := stored.PackageName == d.PackageName && stored.PinnedClass() == nil && current != nil
 	runsIt := usesPackage && current.DigestFor(stored) == latest.DigestFor(&model.Deployment{ClassKey: d.ClassKey})
 	if !runsIt && (!isInFile || d.IsProtected()) {
-		return nil, nil
+		problem := model.Problem{Path: "deployment/" + d.Key + ": package_version", Message: fmt.Sprintf(
+			"version %s of package %q is not stored, and the deployment does not run the latest, which has that name; store it with apply --version first", d.PackageVersion, d.PackageName)}
+		return nil, &model.Error{Code: model.CodeNotFound, Message: problem.String(), Problems: []model.Problem{problem}}
 	}
 	p.Snapshot(latest)
 	return latest, nil
@@ -242,10 +244,9 @@ func Followers(r storage.Reader, pkg string, skip func(key string) bool) (follow
 	return followers, err
 }
 
-func (p *Pins) surprise(kind, subject, id, text, advice string) *Finding {
+func (p *Pins) surprise(kind, subject, id, text, advice string) {
 	problem := model.Problem{Path: id, Message: text}
 	p.Surprises = append(p.Surprises, Finding{Mistake: model.Mistake{Kind: kind, Subject: subject, Message: problem.String() + advice}, Warning: problem})
-	return &p.Surprises[len(p.Surprises)-1]
 }
 
 // KeepDisabled leaves a package disabled if the write omits that field, and the package has a protected deployment.

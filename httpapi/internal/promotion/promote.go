@@ -200,7 +200,11 @@ func (p *promotion) describe(before storage.Reader, was *model.Deployment, s pla
 		findings = append(findings, plans.Finding{Mistake: model.Mistake{Kind: kind, Subject: was.Key, Message: problem.String() + advice}, Warning: problem})
 	}
 	if undone != 0 && one.Changed {
-		add(manifest.MistakeRolledBack, fmt.Sprintf("has rolled back the content of version %s, as revision %d", p.result.Version, undone), "; promote a version that fixes it")
+		what := "version " + p.result.Version
+		if p.result.Version == model.Latest {
+			what = "the latest"
+		}
+		add(manifest.MistakeRolledBack, fmt.Sprintf("has rolled back the content of %s, as revision %d", what, undone), "; promote a version that fixes it")
 	}
 	if problem := s.CheckProblem(); problem != nil && one.Changed {
 		add(manifest.MistakeCheck, problem.String(), "")

@@ -228,6 +228,8 @@ func adviceAfterUndo(d *model.Deployment, result client.WriteResult) string {
 	switch {
 	case d.Pin() != "":
 		return "The pin is " + d.Pin() + " again. It stays until you promote or apply another version."
+	case d.PackageVersion != "":
+		return "That revision had no pin. Its class and functions stay until you promote or apply a version."
 	case len(result.Members) > 1:
 		return "All members keep the classes and the functions of that revision until you apply the files of all of them." + updateFiles
 	}

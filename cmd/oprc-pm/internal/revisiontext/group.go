@@ -146,6 +146,9 @@ func rollbackOfMember(revisions []model.Revision, to uint64, restored *model.Dep
 		text, err := changeOfPart(revisions[from], target)
 		return []string{text}, err
 	}
+	now := &revisions[from].Deployment
+	target.Deployment.Protected = now.Protected // a rollback changes no protection, and removes no pin
+	target.Deployment.PackageVersion = cmp.Or(target.Deployment.PackageVersion, now.PackageVersion)
 	if d := &target.Deployment; restored != nil {
 		d.Placement, d.TargetEnvs, d.AvailableEnvs, d.EnvOverrides = restored.Placement, restored.TargetEnvs, restored.AvailableEnvs, restored.EnvOverrides
 	}

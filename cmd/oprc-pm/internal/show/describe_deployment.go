@@ -194,6 +194,9 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}
+	if at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.UnmetConstraint != "" }); at >= 0 {
+		fields = append(fields, "Warning", "in "+units[at].Cluster+", "+units[at].UnmetConstraint)
+	}
 	if text := manifest.RollbackNotice(dep); text != "" && !dep.IsWithdrawn() {
 		fields = append(fields, "Note", "it "+text)
 	}
@@ -201,7 +204,6 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 		"Delete since", d.when(dep.DeletionRequestedAt), "Last error", lastError)...)
 }
 
-// placesText names the places of a deployment.
 func pinText(d *model.Deployment) string {
 	if d.PackageVersion != d.Pin() {
 		return d.PackageVersion + ", but a rollback overrides that until the next promotion"
@@ -209,6 +211,7 @@ func pinText(d *model.Deployment) string {
 	return d.PackageVersion
 }
 
+// placesText names the places of a deployment.
 func placesText(places []model.PlacedCluster) string {
 	names := make([]string, len(places))
 	for i, p := range places {
