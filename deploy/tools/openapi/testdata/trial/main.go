@@ -75,11 +75,12 @@ func try(server, socket string) error {
 func wrong(r *http.Response, body []byte) error { return fmt.Errorf("%s: %s", r.Status, body) }
 
 func apply(ctx context.Context, c *pm.ClientWithResponses) error {
-	r, err := c.ApplyWithBodyWithResponse(ctx, nil, "application/yaml", strings.NewReader(greeter))
+	version := "greeter" // readAll uses one name for all parts of a path
+	r, err := c.ApplyWithBodyWithResponse(ctx, &pm.ApplyParams{Version: &version}, "application/yaml", strings.NewReader(greeter))
 	if err != nil {
 		return err
 	}
-	if r.JSON200 == nil || !r.JSON200.Stored || len(r.JSON200.Things) != 2 {
+	if r.JSON200 == nil || !r.JSON200.Stored || len(r.JSON200.Things) != 3 {
 		return wrong(r.HTTPResponse, r.Body)
 	}
 	return nil
