@@ -69,7 +69,8 @@ func (r Revision) Restore(d *Deployment) Deployment {
 		back.PackageVersion = d.PackageVersion
 	}
 	back.ChangeRollout(func(rollout *Rollout) {
-		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass, rollout.Withdrawn = false, r.Revision, class, false
+		rollout.ReturnTo, rollout.PinnedClass = r.Revision, class
+		rollout.Paused, rollout.Withdrawn = false, false
 	})
 	return back
 }

@@ -85,7 +85,8 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return err
 	}
 	cmd := &w.puts[0]
-	cmd.Mode, cmd.IfMatch, cmd.KeepOwner = mode, pre.Version, !takeOver
+	cmd.Mode, cmd.IfMatch = mode, pre.Version
+	cmd.KeepOwner = !takeOver
 	if err := refuseMistakes(rq, written, plans.AsOne(w.commands())); err != nil {
 		return err
 	}

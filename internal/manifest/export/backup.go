@@ -104,7 +104,8 @@ func parseUserDocument(kind storage.Kind, document []byte) (a UserDocument, keep
 // ReadBackup reads and verifies a backup, and returns its documents in an order in which they can
 // be stored. With inProjects, each document names its project, and the projects are included.
 func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, error) {
-	documents, found, sequences := &Documents{versioned: map[string]bool{}}, projects{}, map[string]uint64{}
+	documents := &Documents{versioned: map[string]bool{}}
+	found, sequences := projects{}, map[string]uint64{}
 	if inProjects {
 		found.of("")
 	}
