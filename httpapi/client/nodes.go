@@ -100,6 +100,7 @@ func (s Nodes) once(ctx context.Context, body any, uses uses, query url.Values, 
 	}
 	k := write(http.MethodPost, uses, text, append([]string{"cluster"}, path...)...)
 	k.Query, k.NoRetry = query, true
+	k.AboutServer = path[0] == "leave" || path[0] == "join"
 	_, err := s.c.do(ctx, k, opts)
 	return err
 }
@@ -144,7 +145,8 @@ type Compaction struct {
 // Compact shrinks this node's files. It may take minutes.
 func (s Nodes) Compact(ctx context.Context) (Compaction, error) {
 	k := write(http.MethodPost, 0, nil, "cluster", "compact")
-	k.NoRetry, k.ExtraTimeout = true, 10*time.Minute
+	k.NoRetry, k.AboutServer = true, true
+	k.ExtraTimeout = 10 * time.Minute
 	return get[Compaction](ctx, s.c, k, nil)
 }
 

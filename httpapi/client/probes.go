@@ -44,7 +44,8 @@ type StorageStatus struct {
 func probe[T any](ctx context.Context, c *Client, path string) (T, error) {
 	var value T
 	k := read(nil)
-	k.Path, k.NoRetry = core.JoinPath(path), true
+	k.Path = core.JoinPath(path)
+	k.NoRetry, k.AboutServer = true, true
 	response, err := c.core.Do(ctx, k.Request)
 	if answered, ok := errors.AsType[*core.Error](err); ok && answered.Status == 503 && json.Unmarshal(answered.Body, &value) == nil {
 		return value, nil

@@ -190,8 +190,11 @@ type Request struct {
 	// IdempotencyKey is sent with a write. If it is empty, a random key is used, or no key if NoRetry or AtMostOnce is
 	// set.
 	IdempotencyKey string
-	// NoRetry disables retries.
+	// NoRetry disables retries. A server that could not be dialled has received nothing, so the next one is still
+	// tried, unless AboutServer is set.
 	NoRetry bool
+	// AboutServer marks a request with NoRetry that concerns the node which receives it, such as leave.
+	AboutServer bool
 	// AtMostOnce disables retries once the request may have been executed, because a second execution
 	// would give a different response.
 	AtMostOnce bool

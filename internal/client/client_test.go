@@ -476,6 +476,25 @@ func TestOrdersAreSentOnce(t *testing.T) {
 	}
 }
 
+// Fault: The first of the servers is dead, as after the loss of a leader.
+// Expected: An order goes to the next one, unless it concerns the node that receives it.
+func TestOrdersPassADeadServer(t *testing.T) {
+	t.Parallel()
+	dead := httptest.NewServer(http.NotFoundHandler())
+	dead.Close()
+	for aboutServer, want := range map[bool]int32{false: 1, true: 0} {
+		var orders atomic.Int32
+		alive := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			orders.Add(1)
+			answer(w, 200, `{}`)
+		})
+		_, err := newClient(t, nil, dead.URL, alive).Do(t.Context(), Request{Method: http.MethodPost, Path: "/order", NoRetry: true, AboutServer: aboutServer})
+		if got := orders.Load(); got != want || (err != nil) != aboutServer {
+			t.Errorf("about the server: %t: got %d orders and %v, want %d", aboutServer, got, err, want)
+		}
+	}
+}
+
 // Fault: a node of an older release lacks a route, and its answer reads as if a name were wrong.
 // Expected: the message names the likely cause, and only then.
 func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {

@@ -144,7 +144,11 @@ func (c *Client) repeat(ctx context.Context, r Request, once func(server string)
 			heard = nil
 		}
 		round, last := (attempt+1)/len(c.servers), (attempt+1)%len(c.servers) == 0
-		if r.NoRetry || !isRetryable(err) || r.AtMostOnce && model.CodeOf(err) == model.CodeUnknownOutcome {
+		mayGoOn := refused && !last && !r.AboutServer
+		if r.NoRetry && !mayGoOn {
+			return err
+		}
+		if !isRetryable(err) || r.AtMostOnce && model.CodeOf(err) == model.CodeUnknownOutcome {
 			return err
 		}
 		if refused && last && round >= c.cfg.MaxRefusedRounds || last && !pause(ctx, backoff(round, err)) || ctx.Err() != nil && !r.tryEveryServer {

@@ -65,7 +65,9 @@ func (p commands) compact(ctx context.Context, node string) error {
 		p.Servers = []string{server}
 	}
 	return p.WithClient(func(c *client.Client) error {
-		result, err := client.DoAndDecode[storage.Compaction](ctx, c, client.Request{Method: http.MethodPost, Path: client.APIPath("cluster", "compact"), NoRetry: true})
+		result, err := client.DoAndDecode[storage.Compaction](ctx, c, client.Request{
+			Method: http.MethodPost, Path: client.APIPath("cluster", "compact"), NoRetry: true, AboutServer: true,
+		})
 		if err != nil {
 			return fmt.Errorf("cluster compact: %w", err)
 		}
