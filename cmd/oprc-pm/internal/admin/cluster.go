@@ -23,7 +23,7 @@ func (p commands) clusterCommand() *cobra.Command {
 
 func (p commands) clusterMembersCommand() *cobra.Command {
 	var output string
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "members",
 		Short: "List the nodes with their roles, positions and digests",
 		Long: `List the nodes of the control plane, as seen by the node that responds: the role of each,

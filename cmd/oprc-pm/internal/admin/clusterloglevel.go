@@ -19,7 +19,7 @@ var logLevels = []string{"debug", "info", "warn", "error", "default"}
 func (p commands) clusterLogLevelCommand() *cobra.Command {
 	var node string
 	span := 10 * time.Minute
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "log-level LEVEL",
 		Short: "Change the nodes' log level temporarily",
 		Long: `Set the log level of all nodes, or of the node NODE, to debug, info, warn or error. The

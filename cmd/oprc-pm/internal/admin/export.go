@@ -20,7 +20,7 @@ import (
 func (p commands) exportCommand() *cobra.Command {
 	var file, from string
 	var projects bool
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "export [-f FILE]",
 		Short: "Write the desired state as one YAML stream",
 		Long: `Write clusters, packages in dependency order, versions, deployments and runtime states as one

@@ -18,7 +18,7 @@ import (
 
 func (p commands) clusterKeyringCommand() *cobra.Command {
 	var output string
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "keyring",
 		Short: "Show how each node is secured, and which gossip keys it has",
 		Long: `Show each node's cluster.security step and the fingerprints of its gossip keys: the key

@@ -21,13 +21,13 @@ type leaveOptions struct {
 
 func (p commands) clusterLeaveCommand() *cobra.Command {
 	var o leaveOptions
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "leave",
-		Short: "Remove the node at --server from the control plane and stop it",
-		Long: `Remove the node at --server from the control plane. The node transfers leadership, gives
-up its vote, finishes the requests in progress, and exits with 0. Its data directory is
-kept. If you restart the node, it stays out until you add it back with
-oprc-pm cluster join ADDR --server URL, where ADDR is the address of any other node.
+		Short: "Remove a node from the control plane and stop it",
+		Long: `Remove the node that --data-dir or --server names from the control plane. The node transfers
+leadership, gives up its vote, finishes the requests in progress, and exits with 0. Its data
+directory is kept. If you restart the node, it stays out until you add it back with
+oprc-pm cluster join ADDR --data-dir DIR, where ADDR is the address of any other node.
 
 A node can't leave if it is the last voter, or if the remaining reachable voters would
 not be a majority.
@@ -36,7 +36,7 @@ not be a majority.
 set was scaled down below this pod, and joins again when the set is scaled up. The pod's
 name is POD_NAME, or else the host name. Its service account needs the right to get its
 StatefulSet.`,
-		Example: `  oprc-pm cluster leave --server unix:///var/lib/oprc-pm/admin.sock
+		Example: `  oprc-pm cluster leave --data-dir /var/lib/oprc-pm
   oprc-pm cluster leave --if-scaled-down --timeout 10s`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.leave(cmd.Context(), o) },
@@ -51,7 +51,7 @@ StatefulSet.`,
 func (p commands) leave(ctx context.Context, o leaveOptions) error {
 	switch {
 	case len(p.Servers) != 1:
-		return cli.Usagef("--server must name exactly the node that is to leave")
+		return cli.Usagef("--server must name exactly the node that is to leave; on its machine, you can use --data-dir instead")
 	case o.force && o.ifScaledDown:
 		return cli.Usagef("--force and --if-scaled-down do not go together")
 	case !o.ifScaledDown && o.kubeconfig != "":

@@ -25,7 +25,7 @@ import (
 
 func (p commands) clusterHealthCommand() *cobra.Command {
 	var output string
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "health",
 		Short: "Show the health of the nodes, and how many can fail",
 		Long: `Show the nodes as the leader sees them: whether each is reachable, when it last heard from
@@ -84,7 +84,7 @@ const forceHelp = "proceed even if the node is needed for a majority; this can s
 
 func (p commands) clusterRemoveCommand() *cobra.Command {
 	var force bool
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a node from the control plane, even a dead one",
 		Long: `Remove the node with the name or id NODE from the control plane. A reachable node leaves
@@ -107,7 +107,7 @@ majority, you need --force.`,
 }
 
 func (p commands) clusterTransferCommand() *cobra.Command {
-	return p.ClientFlags(&cobra.Command{
+	return p.OwnerFlags(&cobra.Command{
 		Use:   "transfer-leader [NODE]",
 		Short: "Make another node the leader",
 		Long:  `Make the voter NODE the leader. Without NODE, the most up-to-date voter is chosen.`,
@@ -122,16 +122,16 @@ func (p commands) clusterTransferCommand() *cobra.Command {
 }
 
 func (p commands) clusterJoinCommand() *cobra.Command {
-	return p.ClientFlags(&cobra.Command{
+	return p.OwnerFlags(&cobra.Command{
 		Use:   "join ADDR...",
-		Short: "Join the node at --server to other nodes",
-		Long: `Make the node at --server contact the nodes at the gossip addresses ADDR (HOST or
-HOST:PORT) now. Their leader adds a new node as a replica, and makes it a voter once it
-has caught up. A node that belongs to another control plane is refused. A node that left
-earlier is added back.
+		Short: "Join a node to other nodes",
+		Long: `Make the node that --data-dir or --server names contact the nodes at the gossip addresses
+ADDR (HOST or HOST:PORT) now. Their leader adds a new node as a replica, and makes it a
+voter once it has caught up. A node that belongs to another control plane is refused. A node
+that left earlier is added back.
 
 Nodes that were started with --join do this automatically, and keep retrying.`,
-		Example: `  oprc-pm cluster join n1:7946 --server unix:///var/lib/oprc-pm/admin.sock`,
+		Example: `  oprc-pm cluster join n1:7946 --data-dir /var/lib/oprc-pm`,
 		Args:    cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(p.Servers) != 1 {

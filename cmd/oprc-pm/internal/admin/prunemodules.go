@@ -14,7 +14,7 @@ import (
 
 func (p commands) pruneModulesCommand() *cobra.Command {
 	var dryRun bool
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "prune-modules",
 		Short: "Remove the modules that nothing names, on all nodes",
 		Long: `Remove the WebAssembly modules that no package, deployment, revision or script names, on

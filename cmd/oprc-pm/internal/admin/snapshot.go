@@ -41,7 +41,7 @@ func (p commands) snapshotCommand() *cobra.Command {
 
 func (p commands) snapshotSaveCommand() *cobra.Command {
 	var stale bool
-	cmd := p.ClientFlags(&cobra.Command{
+	cmd := p.OwnerFlags(&cobra.Command{
 		Use:   "save [FILE]",
 		Short: "Write a backup of the control plane to a file",
 		Long: `Write a backup of the control plane to FILE, or to standard output for -. The default file
@@ -349,5 +349,5 @@ func (p commands) backupsCommand(request client.Request, cmd *cobra.Command) *co
 		})
 	}
 	p.OutputFlag(cmd, &output)
-	return p.ClientFlags(cmd)
+	return p.OwnerFlags(cmd)
 }

@@ -45,8 +45,8 @@ func (p *Env) Token() (string, error) {
 	return token, nil
 }
 
-// OwnerFlags adds the flags of the access commands to cmd. On a node's machine, the owner of the
-// node needs no token.
+// OwnerFlags adds the client flags and --data-dir to a command that administers the control plane. On a node's
+// machine, the owner of the node needs no token.
 func (p *Env) OwnerFlags(cmd *cobra.Command) *cobra.Command {
 	p.ClientFlags(cmd)
 	cmd.Flags().StringVar(&p.OwnDir, "data-dir", "", "data `DIR` of a node on this machine: connect through its socket, as its owner")
