@@ -14,6 +14,8 @@ type DeployOptions struct {
 	TimeToRunning time.Duration
 	// Limit is how long deployments may take to start running.
 	Limit time.Duration
+	// Servers are the URLs of a running control plane. If there are none, the experiment starts Nodes.
+	Servers []string
 }
 
 // DefaultDeployOptions returns options for a run of about ten seconds.
@@ -44,6 +46,9 @@ func (o DeployOptions) Validate() error { return o.orchestrate().Validate() }
 
 // Describe implements Experiment.
 func (o DeployOptions) Describe() Run {
+	if len(o.Servers) > 0 {
+		o.Nodes = len(o.Servers)
+	}
 	return Run{
 		Name: "deploy, " + CountText(o.Nodes, "node") + ", " + CountText(o.Clusters, "cluster"), Clients: preparers,
 		Settings: SettingsOf(map[string]any{
@@ -55,9 +60,16 @@ func (o DeployOptions) Describe() Run {
 // Measure finds out how fast deployments start running in many clusters. It fails if the clusters
 // do not hold exactly what is recorded.
 func (o DeployOptions) Measure(ctx context.Context, x *Trial) error {
-	b, err := x.StartOrchestration(ctx, o.orchestrate())
+	b, err := o.start(ctx, x)
 	if err != nil {
 		return err
 	}
 	return b.Deploy(ctx)
+}
+
+func (o DeployOptions) start(ctx context.Context, x *Trial) (*Orchestration, error) {
+	if len(o.Servers) > 0 {
+		return x.joinRunning(ctx, o.orchestrate(), o.Servers)
+	}
+	return x.StartOrchestration(ctx, o.orchestrate())
 }

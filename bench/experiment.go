@@ -10,7 +10,7 @@ import (
 )
 
 // Experiment is a scenario that is run and measured as a whole, such as killing, watching or
-// filling servers. It starts its own processes and verifies that all acknowledged writes are
+// filling servers. It usually starts its own processes, and verifies that all acknowledged writes are
 // present. It fails if something does not work, but never because something is slow.
 type Experiment interface {
 	// Validate returns what is wrong with the options.

@@ -92,6 +92,42 @@ func TestExperiments(t *testing.T) {
 	}
 }
 
+// TestDeployOnRunningNodes: the experiment leaves a control plane as it found it, and refuses one that is in use.
+func TestDeployOnRunningNodes(t *testing.T) {
+	t.Parallel()
+	host := experimentHost(t)
+	nodes, err := host.StartLocal(t.Context(), 1, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := nodes.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
+	o, addr := SmokeDeployOptions(), nodes.Addrs()[0]
+	o.Servers = []string{addr}
+	for range 2 { // the second run would be refused if the first had left anything
+		report, err := Perform(t.Context(), host, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := report.Runs[0].Subjects[0].Turns[0].Operations; got != 50 {
+			t.Errorf("got %d deployments, want 50", got)
+		}
+	}
+	if _, err := Send(t.Context(), addr, host.Timeout(), "POST", ClustersPath, []byte(`{"name":"real","base_url":"http://`+addr+`"}`)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Perform(t.Context(), host, o); err == nil || !strings.Contains(err.Error(), "in use") {
+		t.Errorf("beside a cluster: got %v, want a refusal", err)
+	}
+	var clusters []struct{ Name string }
+	if err := Get(t.Context(), addr, host.Timeout(), ClustersPath, &clusters); err != nil || len(clusters) != 1 {
+		t.Errorf("got the clusters %v and %v, want only real", clusters, err)
+	}
+}
+
 // TestExperimentsRefuse: what makes no sense is refused before anything is started.
 func TestExperimentsRefuse(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,12 +30,17 @@ type FarmUnit struct {
 	Deployment string `json:"deployment"`
 }
 
-// startFarm starts the simulated clusters of o. They run until the end of the trial.
+// startFarm starts the simulated clusters of o on loopback. They run until the end of the trial.
 func (x *Trial) startFarm(ctx context.Context, o OrchestrateOptions) (*Farm, error) {
+	return x.startFarmAt(ctx, o, "127.0.0.1")
+}
+
+// startFarmAt is startFarm with an address of this machine at which the clusters listen.
+func (x *Trial) startFarmAt(ctx context.Context, o OrchestrateOptions, host string) (*Farm, error) {
 	x.Host.Logf("starting %s", CountText(o.Clusters, "simulated cluster"))
 	readyFile := filepath.Join(x.Dir, "farm-ready.json")
 	args := append(slices.Clone(x.Host.SimVerb),
-		"--name", farmName, "--count", strconv.Itoa(o.Clusters), "--listen", "127.0.0.1:0",
+		"--name", farmName, "--count", strconv.Itoa(o.Clusters), "--listen", net.JoinHostPort(host, "0"),
 		"--time-to-running", o.TimeToRunning.String(), "--log-level", "warn", "--ready-file", readyFile)
 	if o.PlatformSecond > 0 {
 		args = append(args, "--as", "platform", "--grpc-listen", "127.0.0.1:0", "--second", o.PlatformSecond.String())

@@ -114,7 +114,9 @@ type Orchestration struct {
 	*Trial
 	Options OrchestrateOptions
 	Farm    *Farm
+	// Local holds the nodes that the trial has started. It is nil if they were already running.
 	Local   *Local
+	running *servers
 	// Secrets is the nodes' crm.secrets_dir on a platform.
 	Secrets string
 	// named counts the deployments with named targets, which come on top of those of Options.
@@ -152,7 +154,7 @@ func (x *Trial) StartOrchestration(ctx context.Context, o OrchestrateOptions) (*
 // reportShares says how the processes have shared the machine, because a busy simulator makes the nodes look slow. own is
 // the processor time of this process at the start.
 func (b *Orchestration) reportShares(own time.Duration) {
-	sample := sampleUsage(append(b.Local.Processes(), b.Farm.child.process()))
+	sample := sampleUsage(append(b.processes(), b.Farm.child.process()))
 	all := sample.self - own
 	shares := []string{fmt.Sprintf("load and agents %.1f s", all.Seconds())}
 	for _, p := range sample.processes {
@@ -169,15 +171,31 @@ func (b *Orchestration) Deploy(ctx context.Context) error {
 	return InOrder(ctx, b.RegisterClusters, b.Converge, b.CheckUnits)
 }
 
+// addrs returns the addresses of the nodes.
+func (b *Orchestration) addrs() []string {
+	if b.running != nil {
+		return b.running.addrs
+	}
+	return b.Local.Addrs()
+}
+
+// processes returns the processes of the nodes.
+func (b *Orchestration) processes() []Process {
+	if b.running != nil {
+		return b.running.processes
+	}
+	return b.Local.Processes()
+}
+
 // Addr returns the address of the first node, which gets the requests that are not spread.
-func (b *Orchestration) Addr() string { return b.Local.Addrs()[0] }
+func (b *Orchestration) Addr() string { return b.addrs()[0] }
 
 // Connect returns a connection to the first node. It does no I/O.
 func (b *Orchestration) Connect() *Connection { return NewConnection(b.Addr(), b.Host.Timeout()) }
 
 // ForEach calls fn for 0 to n-1, several at a time, over connections to all nodes.
 func (b *Orchestration) ForEach(ctx context.Context, n int, fn func(c *Connection, i int) error) error {
-	return ForEach(ctx, b.Local.Addrs(), b.Host.Timeout(), n, fn)
+	return ForEach(ctx, b.addrs(), b.Host.Timeout(), n, fn)
 }
 
 // Until polls a node until a condition holds or the limit expires. ask checks the condition and
@@ -280,8 +298,8 @@ func (b *Orchestration) Converge(ctx context.Context) error {
 	if err := storePackage(ctx, c, orchestrateName); err != nil {
 		return err
 	}
-	before, began := sampleUsage(b.Local.Processes()), time.Now()
-	peak, err := PeakMemory(ctx, b.Local.Processes(), func() error {
+	before, began := sampleServers(ctx, b.processes()), time.Now()
+	peak, err := PeakMemory(ctx, b.processes(), func() error {
 		err := b.ForEach(ctx, b.Options.Deployments, func(c *Connection, i int) error {
 			return b.Create(ctx, c, DeploymentName(i), b.anywhere())
 		})
@@ -295,7 +313,7 @@ func (b *Orchestration) Converge(ctx context.Context) error {
 		return err
 	}
 	took := time.Since(began)
-	usage := sampleUsage(b.Local.Processes())
+	usage := sampleServers(ctx, b.processes())
 	b.addTurn(Turn{
 		Operations: uint64(b.Options.Deployments), Seconds: took.Seconds(), OpsPerSecond: float64(b.Options.Deployments) / took.Seconds(),
 		Processes: usage.since(before), ClientCPUSeconds: (usage.self - before.self).Seconds(),
@@ -310,6 +328,8 @@ func (b *Orchestration) Converge(ctx context.Context) error {
 func (b *Orchestration) leaderFigures(when string, usages []ProcessUsage, seconds, peak float64) {
 	if _, most := cpuOf(usages); len(usages) > 0 {
 		b.AddFigure(Figure{Name: "leader CPU " + when, Value: most / seconds, Unit: "of a core"})
+	}
+	if peak > 0 { // it is known only for processes on this machine
 		b.AddFigure(Figure{Name: "leader peak memory " + when, Value: peak, Unit: "MiB", Note: "without mapped files"})
 	}
 }

@@ -24,7 +24,7 @@ func (b *Orchestration) CheckUnits(ctx context.Context) error {
 		}
 		of[u.Cluster][u.ID] = u.Deployment
 	}
-	err = ForEach(ctx, b.Local.Addrs()[:1], b.Host.Timeout(), b.Options.Clusters, func(c *Connection, i int) error {
+	err = ForEach(ctx, b.addrs()[:1], b.Host.Timeout(), b.Options.Clusters, func(c *Connection, i int) error {
 		name, _ := b.Farm.Cluster(i)
 		return compareCluster(ctx, c, name, of[name])
 	})

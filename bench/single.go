@@ -71,6 +71,11 @@ func Measure(ctx context.Context, h Host, o Options) (report *Report, err error)
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+	if slices.Contains(o.Vs, EtcdName) { // looked for first, because storing the documents can take long
+		if _, err := FindEtcd(h.EtcdBinary, h.Executable); err != nil {
+			return nil, err
+		}
+	}
 	dir, remove, err := h.scratch()
 	if err != nil {
 		return nil, err

@@ -68,3 +68,12 @@ func TestBenchCompare(t *testing.T) {
 		t.Errorf("absent: got exit code %d and %q", code, errOut)
 	}
 }
+
+// A missing etcd is reported before anything is started or stored.
+func TestBenchLooksForEtcdFirst(t *testing.T) {
+	t.Parallel()
+	code, _, said := runBench(t, "--local", "1", "--vs", "etcd", "--etcd-binary", filepath.Join(t.TempDir(), "absent"))
+	if code != cli.ExitFailure || !strings.HasPrefix(said, "error: find etcd") {
+		t.Errorf("got exit code %d and %q, want only the error", code, said)
+	}
+}

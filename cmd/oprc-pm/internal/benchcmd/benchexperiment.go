@@ -1,6 +1,8 @@
 package benchcmd
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/bench"
@@ -26,6 +28,13 @@ func (e benchExperiment[T]) command(p commands) *cobra.Command {
 			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("server") {
+				token, err := p.Token()
+				if err != nil {
+					return err
+				}
+				flags.host.Token = token
+			}
 			report, err := bench.Perform(cmd.Context(), flags.host, o)
 			return p.finishBench(&flags, report, err)
 		},
@@ -34,6 +43,9 @@ func (e benchExperiment[T]) command(p commands) *cobra.Command {
 		e.flags(cmd, &o)
 	}
 	cmd.Flags().BoolFunc("smoke", "quick check that everything works; the results are not meaningful (later flags override its settings)", func(string) error {
+		if cmd.Flags().Changed("server") { // the smoke settings would drop it
+			return errors.New("give --smoke before --server")
+		}
 		o = e.smoke
 		return nil
 	})

@@ -15,12 +15,13 @@ func (p commands) benchSuiteCommand() *cobra.Command {
 	var only []string
 	cmd := &cobra.Command{
 		Use:   "suite",
-		Short: "Check all of the project's performance promises, in twenty minutes",
+		Short: "Measure all of the project's performance targets",
 		Long: `suite runs a fixed set of measurements on its own nodes, so that reports are comparable.
 It measures writes and reads against an etcd of the same size and a plain HTTP server.
 It also measures a control plane that grows, is watched, loses its leader, restarts, or
 is idle, and one that drives large fleets and large packages. Then it prints each of the
-project's promises next to the measured value.
+project's targets next to the measured value. All steps together take about 100 minutes
+on two processors.
 
 If a step fails, the other steps still run, and the suite fails at the end. A slow
 result never makes it fail.
