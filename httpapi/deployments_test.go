@@ -39,7 +39,7 @@ func TestDeploymentLifecycle(t *testing.T) {
 		t.Errorf("stored deployment: %+v", got)
 	}
 	again := a.putDeployment("shop.K", "shop", "edge-2", "edge-1")
-	want = `{"id":"shop.K","status":"unchanged","message":"Deployment unchanged successfully","generation":1,"warnings":["target_envs: no cluster or environment is called edge-1, edge-2"]}` + "\n"
+	want = `{"id":"shop.K","status":"unchanged","message":"Deployment is unchanged","generation":1,"warnings":["target_envs: no cluster or environment is called edge-1, edge-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(again.body)); diff != "" {
 		t.Errorf("answer to the same again (-want +got):\n%s", diff)
 	}
@@ -298,7 +298,7 @@ func TestEmbeddedDeployments(t *testing.T) {
 	a.must(a.get(deps+"/Echo"), 404)
 
 	got := a.must(a.do(call{"POST", pkgs + "/echo?apply_deployments=true", exampleYAML(t), yaml}), 200)
-	want := `{"id":"echo","status":"unchanged","message":"Package unchanged successfully","deployments":[{"id":"Echo","status":"created","generation":1}],"warnings":["target_envs: no cluster or environment is called oaas-1, oaas-2"]}` + "\n"
+	want := `{"id":"echo","status":"unchanged","message":"Package is unchanged","deployments":[{"id":"Echo","status":"created","generation":1}],"warnings":["target_envs: no cluster or environment is called oaas-1, oaas-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(got.body)); diff != "" {
 		t.Errorf("answer (-want +got):\n%s", diff)
 	}

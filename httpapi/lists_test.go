@@ -58,6 +58,45 @@ func TestPackageFilters(t *testing.T) {
 	}
 }
 
+// Fault: A script misspells a filter, or uses the name that another list has for it.
+// Expected: It never gets the unfiltered list.
+func TestFiltersAreNeverIgnored(t *testing.T) {
+	t.Parallel()
+	a := start(t, options{})
+	for _, name := range []string{"p1", "p2"} {
+		a.must(a.putPackage(name), 201)
+		a.putDeployment("of-"+name, name)
+	}
+	for _, path := range []string{deps, "/api/v1/classes"} {
+		for _, filter := range []string{"?package=p1", "?package_name=p1"} {
+			if got := string(a.must(a.get(path+filter), 200).body); !strings.Contains(got, "p1") || strings.Contains(got, "p2") {
+				t.Errorf("%s: got %s, want only p1", path+filter, got)
+			}
+		}
+	}
+	for path, meant := range map[string]string{
+		pkgs + "?tag=red":                      "tags",
+		pkgs + "?name=p1&limit=1":              "name_pattern",
+		deps + "?packageName=p1":               "package_name",
+		deps + "?class=K":                      "class_key",
+		deps + "?env=oaas-1":                   "target_env",
+		deps + "?cluster_name=oaas-1":          "cluster",
+		deps + "/of-p1/events?reasons=Planned": "reason",
+		"/api/v1/deployment-records?clustr=a":  "cluster",
+		"/api/v1/watch?kinds=package":          "kind",
+	} {
+		got := a.must(a.get(path), 400)
+		if !strings.Contains(string(got.body), "did you mean "+meant+"?") || got.header.Get("Link") != "" {
+			t.Errorf("%s: got %s and the link %q, want only a hint at %s", path, got.body, got.header.Get("Link"), meant)
+		}
+	}
+	for _, query := range []string{"?_=1", "?ts=1", "?page=2"} {
+		if got := a.must(a.get(pkgs+query), 200).header.Get("Warning"); !strings.Contains(got, "unknown query parameter") {
+			t.Errorf("%s: got the warning %q", query, got)
+		}
+	}
+}
+
 func TestDeploymentFilters(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

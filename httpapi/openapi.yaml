@@ -12,6 +12,11 @@ info:
     with 403, unless the `server.cors_allow_origin` setting lists that origin.
 
 
+    Wherever a request takes a package, a deployment, a cluster or another document as JSON, it also takes YAML with
+    `Content-Type: application/yaml`. A response with a file has a specific media type, such as `application/wasm`. It is
+    also listed as `application/octet-stream`, because client generators know no other type for bytes.
+
+
     Every response has an `X-Request-Id` header. Responses to reads and writes also have `X-Oprc-Index`, which is the log index
     of the state that was read or written. They have one `Warning` header for each field or parameter that had no effect.
     In the last two weeks of the caller's token, responses have the header `X-Oprc-Token-Warning`. Its text is for people, and
@@ -30,16 +35,27 @@ security:
   - token: []
 tags:
   - name: packages
+    description: Packages, their versions, and whole sets of documents.
   - name: deployments
+    description: Deployments with their rollouts, units, calls and objects.
   - name: catalogue
+    description: The classes and functions of all packages.
   - name: records
+    description: What the CRMs report about their units.
   - name: events
+    description: The decisions and transitions that the control plane has recorded.
   - name: clusters
+    description: The clusters in which classes run, and their agents.
   - name: runtime states
+    description: The status, health and figures of units.
   - name: changes
+    description: A stream of all changes to documents.
   - name: scripts
+    description: WebAssembly modules, and the scripts from which they are built.
   - name: node
+    description: The nodes of the control plane itself.
   - name: access
+    description: Logins, tokens, grants and projects.
 paths:
   /api/v1/packages:
     get:
@@ -89,9 +105,12 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Package'
-          application/yaml:
+            example:
+              name: hello
+              classes:
+                - {key: Greeter, function_bindings: [{name: greet, function_key: greet, stateless: true}]}
+              functions:
+                - {key: greet, provision_config: {container_image: "greeter:1"}}
             schema:
               $ref: '#/components/schemas/Package'
       responses:
@@ -108,6 +127,8 @@ paths:
               $ref: '#/components/headers/ETag'
           content:
             application/json:
+              example:
+                {id: hello, status: created, message: Package created successfully}
               schema:
                 $ref: '#/components/schemas/Outcome'
         '400':
@@ -179,9 +200,6 @@ paths:
           application/json:
             schema:
               $ref: '#/components/schemas/Package'
-          application/yaml:
-            schema:
-              $ref: '#/components/schemas/Package'
       responses:
         '200':
           description: The package was stored. For a dry run, the body shows what would change.
@@ -233,9 +251,12 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Package'
-          application/yaml:
+            example:
+              name: hello
+              classes:
+                - {key: Greeter, function_bindings: [{name: greet, function_key: greet, stateless: true}]}
+              functions:
+                - {key: greet, provision_config: {container_image: "greeter:1"}}
             schema:
               $ref: '#/components/schemas/Package'
       responses:
@@ -257,6 +278,8 @@ paths:
               $ref: '#/components/headers/ETag'
           content:
             application/json:
+              example:
+                {id: hello, status: created, message: Package created successfully}
               schema:
                 $ref: '#/components/schemas/Outcome'
         '400':
@@ -404,9 +427,8 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Promotion'
-          application/yaml:
+            example:
+              {from: [hello-dev], to: [hello-prod], version: "1.1.0"}
             schema:
               $ref: '#/components/schemas/Promotion'
       responses:
@@ -439,6 +461,7 @@ paths:
       summary: "List deployments"
       parameters:
         - $ref: '#/components/parameters/packageName'
+        - $ref: '#/components/parameters/ofPackage'
         - $ref: '#/components/parameters/classKey'
         - $ref: '#/components/parameters/targetEnv'
         - $ref: '#/components/parameters/targetCluster'
@@ -489,9 +512,8 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Deployment'
-          application/yaml:
+            example:
+              {key: hello, package_name: hello, class_key: Greeter, target_envs: [oaas-1]}
             schema:
               $ref: '#/components/schemas/Deployment'
       responses:
@@ -502,6 +524,8 @@ paths:
               $ref: '#/components/headers/ETag'
           content:
             application/json:
+              example:
+                {id: hello, status: created, message: Deployment created successfully, generation: 1}
               schema:
                 oneOf:
                   - $ref: '#/components/schemas/Outcome'
@@ -590,9 +614,8 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Deployment'
-          application/yaml:
+            example:
+              {key: hello, package_name: hello, class_key: Greeter, target_envs: [oaas-1]}
             schema:
               $ref: '#/components/schemas/Deployment'
       responses:
@@ -667,6 +690,8 @@ paths:
               $ref: '#/components/headers/ETag'
           content:
             application/json:
+              example:
+                {message: Deployment deleted across environments, id: hello, deleted_envs: [oaas-1]}
               schema:
                 oneOf:
                   - $ref: '#/components/schemas/Deletion'
@@ -819,9 +844,6 @@ paths:
           application/json:
             schema:
               $ref: '#/components/schemas/Rollback'
-          application/yaml:
-            schema:
-              $ref: '#/components/schemas/Rollback'
       responses:
         '200':
           description: >-
@@ -905,9 +927,6 @@ paths:
         required: false
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Approval'
-          application/yaml:
             schema:
               $ref: '#/components/schemas/Approval'
       responses:
@@ -1185,6 +1204,8 @@ paths:
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -1240,6 +1261,8 @@ paths:
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -1275,6 +1298,8 @@ paths:
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -1287,7 +1312,7 @@ paths:
     post:
       operationId: dismissLoss
       tags: [deployments]
-      summary: "Close a loss without mending it"
+      summary: "Close a loss without recovering its objects"
       description: The site's Warning ends, and the backup stays pinned. The status is 404 unless `id` is that of a backup with `loss`.
       parameters:
         - $ref: '#/components/parameters/key'
@@ -1353,7 +1378,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/x-ndjson:
+          application/octet-stream:
             schema: {type: string, format: binary}
       responses:
         '200':
@@ -1455,7 +1480,7 @@ paths:
         Stores the request and answers. The leader then fills a second claim while the class serves, moves the data grid there, and
         backs up the replaced objects. If that backup is being restored already, the answer is that restore. The status is 409 if the
         objects are in memory, the unit is changing, or another restore in the cluster has not ended. The cluster must be online.
-        With `backup=lost`, the leader mends the site's open losses instead, and changes no entry that the site has. If there is
+        With `backup=lost`, the leader recovers the site's open losses instead, and changes no entry that the site has. If there is
         none, nothing is stored, and the answer has the step `Done` and no `id`.
       parameters:
         - $ref: '#/components/parameters/key'
@@ -1522,7 +1547,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/x-ndjson:
+          application/octet-stream:
             schema: {type: string, format: binary}
       responses:
         '200':
@@ -1780,6 +1805,7 @@ paths:
       summary: "List the classes of all packages"
       parameters:
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/packageName'
         - $ref: '#/components/parameters/ofPackage'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
@@ -1801,6 +1827,7 @@ paths:
       summary: "List the functions of all packages"
       parameters:
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/packageName'
         - $ref: '#/components/parameters/ofPackage'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
@@ -1824,6 +1851,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/recordCluster'
         - $ref: '#/components/parameters/packageName'
+        - $ref: '#/components/parameters/ofPackage'
         - $ref: '#/components/parameters/classKey'
         - $ref: '#/components/parameters/environment'
         - $ref: '#/components/parameters/recordStatus'
@@ -1903,6 +1931,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/recordCluster'
         - $ref: '#/components/parameters/packageName'
+        - $ref: '#/components/parameters/ofPackage'
         - $ref: '#/components/parameters/classKey'
         - $ref: '#/components/parameters/environment'
         - $ref: '#/components/parameters/recordStatus'
@@ -1991,6 +2020,8 @@ paths:
           description: The status of the deployment or unit.
           content:
             application/json:
+              example:
+                {id: greeter-srybetkncwu5cqd2, status: Running, phase: RUNNING, message: Available, last_updated: "2027-01-05T18:37:07Z"}
               schema:
                 $ref: '#/components/schemas/DeploymentStatus'
         '400':
@@ -2116,9 +2147,8 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Cluster'
-          application/yaml:
+            example:
+              {name: edge-1, base_url: "http://crm.edge-1:8088", labels: {region: north}}
             schema:
               $ref: '#/components/schemas/Cluster'
       responses:
@@ -2195,9 +2225,6 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/Cluster'
-          application/yaml:
             schema:
               $ref: '#/components/schemas/Cluster'
       responses:
@@ -2465,7 +2492,7 @@ paths:
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
                 protected: {type: boolean, description: "Protects the cluster. Without it, the cluster stays as it is, and a new one is protected if all other clusters of one of its environments are."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
-                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given."}
+                restore: {type: boolean, description: "With `replace`: recovers the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given."}
                 kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
       responses:
         '200':
@@ -2841,9 +2868,6 @@ paths:
           application/json:
             schema:
               $ref: '#/components/schemas/RuntimeState'
-          application/yaml:
-            schema:
-              $ref: '#/components/schemas/RuntimeState'
       responses:
         '200':
           description: The existing runtime state was updated or is unchanged.
@@ -2910,10 +2934,8 @@ paths:
       requestBody:
         required: true
         content:
-          application/yaml:
-            schema: {type: string, description: "A manifest with any number of YAML documents."}
           application/json:
-            schema: {description: "One JSON document, an array of documents, or several documents one after another."}
+            schema: {description: "One JSON document, an array of documents, or several documents one after another. With `Content-Type: application/yaml`, any number of YAML documents."}
       responses:
         '200':
           description: The result for each document. For a dry run, the body shows what would change.
@@ -2961,10 +2983,8 @@ paths:
       requestBody:
         required: false
         content:
-          application/yaml:
-            schema: {type: string, description: "A manifest with any number of YAML documents."}
           application/json:
-            schema: {description: "One JSON document, an array of documents, or several documents one after another."}
+            schema: {description: "One JSON document, an array of documents, or several documents one after another. With `Content-Type: application/yaml`, any number of YAML documents."}
       responses:
         '200':
           description: >-
@@ -3153,6 +3173,8 @@ paths:
           content:
             application/vnd.oprc.backup:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '400':
           $ref: '#/components/responses/E400'
         '412':
@@ -3171,7 +3193,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/vnd.oprc.backup:
+          application/octet-stream:
             schema: {type: string, format: binary}
       responses:
         '200':
@@ -3436,6 +3458,8 @@ paths:
           content:
             application/x-tar:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -3557,6 +3581,8 @@ paths:
           content:
             application/yaml:
               schema: {description: "An OpenAPI document."}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         default:
           $ref: '#/components/responses/Error'
   /schema.json:
@@ -3610,10 +3636,14 @@ paths:
           content:
             application/wasm:
               schema: {type: string, format: binary}
+            application/octet-stream:
+              schema: {type: string, format: binary}
         '206':
           description: The end of the module, if the request has a `Range` that reaches to its end.
           content:
             application/wasm:
+              schema: {type: string, format: binary}
+            application/octet-stream:
               schema: {type: string, format: binary}
         default:
           $ref: '#/components/responses/Error'
@@ -3629,7 +3659,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/wasm:
+          application/octet-stream:
             schema: {type: string, format: binary}
       responses:
         '200':
@@ -4655,7 +4685,7 @@ components:
     ofPackage:
       in: query
       name: package
-      description: "Return only items that belong to this package."
+      description: "An alias of `package_name`."
       schema:
         type: string
     consistency:
@@ -5618,7 +5648,7 @@ components:
     Secrets:
       type: array
       maxItems: 32
-      description: 'Up to 32 Kubernetes Secrets whose keys become environment variables of the function''s container. A WebAssembly module or a function on Knative cannot have any. The name `db` means the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db` in the default project. Create that Secret in the CRM''s namespace of each cluster. A Secret later in the list overrides an earlier one, and `config` overrides both. A list in `env_overrides` adds to the function''s list.'
+      description: 'Up to 32 Kubernetes Secrets whose keys become environment variables of the function''s container. A WebAssembly module or a function on Knative cannot have any. The name `db` means the Secret `oaas.web.db` in the project `web`, and `oaas.default.db` in the default project. Create that Secret in the CRM''s namespace of each cluster. A Secret later in the list overrides an earlier one, and `config` overrides both. A list in `env_overrides` adds to the function''s list.'
       x-change: functions
       items:
         type: string
@@ -5626,7 +5656,7 @@ components:
     PullSecrets:
       type: array
       maxItems: 32
-      description: 'Kubernetes Secrets with the registry credentials for pulling the function''s image, at most 32. They are used in place of those of the service account. Names and limits are the same as for `secrets`: in the project `shop`, `registry` means the Secret `oaas.shop.registry`.'
+      description: 'Kubernetes Secrets with the registry credentials for pulling the function''s image, at most 32. They are used in place of those of the service account. Names and limits are the same as for `secrets`: in the project `web`, `registry` means the Secret `oaas.web.registry`.'
       x-change: functions
       items:
         type: string
@@ -5640,7 +5670,7 @@ components:
         container_image:
           type: string
           nullable: true
-          description: 'The container image that the function runs, such as `ghcr.io/me/shop:1.4`. After a change, the old pods keep serving until the new ones are ready. Switching between an image and a module replaces the data grid.'
+          description: 'The container image that the function runs, such as `ghcr.io/me/web:1.4`. After a change, the old pods keep serving until the new ones are ready. Switching between an image and a module replaces the data grid.'
         wasm_module_url:
           type: string
           nullable: true
@@ -5781,7 +5811,7 @@ components:
           x-default: 'the unit''s id, with `-odgm` added for the data grid'
         resource_attributes:
           type: object
-          description: 'Attributes that are added to all exported data, such as `{team: shop}`. A name must not contain `,` or `=`. In a value, write a comma as `%2C`.'
+          description: 'Attributes that are added to all exported data, such as `{team: web}`. A name must not contain `,` or `=`. In a value, write a comma as `%2C`.'
           additionalProperties: {type: string}
     Methods:
       type: object
@@ -6115,6 +6145,8 @@ components:
                 format: date-time
                 description: 'The time when the status last changed.'
         status:
+          # Without a title, generators would name this type DeploymentStatus, like the schema of that name.
+          title: StatusSummary
           type: object
           readOnly: true
           description: 'A summary of where the deployment runs.'
@@ -6326,7 +6358,7 @@ components:
               description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin.'
             behind:
               type: array
-              description: 'The clusters that lack the revision because they are frozen, sick or unprepared, or are or were offline.'
+              description: 'The clusters that lack the revision because they are frozen, unprepared or offline, or were already failing or offline.'
               items: {type: string}
             unprepared:
               type: array
@@ -6334,7 +6366,7 @@ components:
               items: {type: string}
             excused:
               type: array
-              description: 'The clusters that were already sick on a good revision. A failure there does not count against this revision.'
+              description: 'The clusters that were already failing on a good revision. A failure there does not count against this revision.'
               items: {type: string}
             backup_failed:
               type: array
@@ -6502,7 +6534,7 @@ components:
                 description: 'If true, the deployment runs in fewer clusters rather than exceed `max_skew`. If false, the control plane spreads the clusters as evenly as it can.'
         affinity:
           type: array
-          description: 'Rules that attract the deployment to clusters where certain other deployments run, such as `[{class: shop.Catalogue, weight: 80}]`. Only a change to a required rule can move existing units. The deployment does not follow the others when they move later.'
+          description: 'Rules that attract the deployment to clusters where certain other deployments run, such as `[{class: web.Cache, weight: 80}]`. Only a change to a required rule can move existing units. The deployment does not follow the others when they move later.'
           x-change: placement
           items:
             $ref: '#/components/schemas/AffinityTerm'
@@ -6596,7 +6628,7 @@ components:
             until: {type: string, format: date-time, description: 'How far the backup reaches.'}
             known_from: {type: string, format: date-time, description: "From when the site's writes are known again."}
             closed: {type: boolean, description: 'True if the site has the objects again, or if a user has dismissed the loss.'}
-            conflicts: {type: integer, description: 'The number of entries that the last mend could not bring back.'}
+            conflicts: {type: integer, description: 'The number of entries that the last recovery could not bring back.'}
             examples:
               type: array
               description: 'The first 100 of those entries, with up to 200 bytes of each value. Only a list of backups has them, and only for a developer.'
@@ -6684,7 +6716,7 @@ components:
         largest: {type: string, description: "The change with the largest percentage, for people."}
     PublicationVersion:
       type: object
-      description: "A kept version of a publication. The counts of differences are 0 if release 0.13 has published it."
+      description: "A kept version of a publication. The counts of differences are 0 if they were not recorded."
       required: [version, objects, published_at, new, changed, dropped]
       properties:
         version: {type: integer, description: "Its number."}
@@ -6725,8 +6757,8 @@ components:
         backup:
           $ref: '#/components/schemas/ObjectBackup'
         mends: {type: boolean, description: 'True if the request was for `lost`. The members of `backup` and `claim` are then empty, unless a loss is restored.'}
-        losses: {type: array, items: {$ref: '#/components/schemas/ObjectBackup'}, description: 'The losses that a mend has found. Once it is `Done`, each says whether it is closed.'}
-        added: {type: integer, description: 'The number of objects that got entries from a mend by an import.'}
+        losses: {type: array, items: {$ref: '#/components/schemas/ObjectBackup'}, description: 'The losses that a recovery has found. Once it is `Done`, each says whether it is closed.'}
+        added: {type: integer, description: 'The number of objects that got entries from a recovery by an import.'}
         claim: {type: string, description: 'The claim that gets the objects of the backup.'}
         volume_id: {type: string, description: 'The id that a guard has found on that claim, once it is filled.'}
         replaces: {type: string, description: 'The claim that serves until the switch. It is absent if that claim was gone at the request.'}
@@ -6931,7 +6963,7 @@ components:
         class:
           allOf:
             - $ref: '#/components/schemas/Class'
-          description: "The class as it was planned, without the members that have no effect. Absent in revisions that release 0.9 or an earlier one replaced."
+          description: "The class as it was planned, without the members that have no effect. Old revisions may lack it."
         template: {type: string, description: "A digest of what the revision's units have in common. It does not cover the class's `state_spec`."}
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
@@ -6949,7 +6981,7 @@ components:
         rejoined: {type: boolean, description: "True if the member was deleted from its group, and has been applied again with this content."}
         rejected:
           type: object
-          description: "Set if the revision ran somewhere, and was undone or failed its check. Release 0.10 did not record this."
+          description: "Set if the revision ran somewhere, and was undone or failed its check. Old revisions may lack it."
           required: [at]
           properties:
             at: {type: string, format: date-time}
@@ -7521,7 +7553,7 @@ components:
         unmet_constraint: {type: string, description: "Says which dependency runs in the cluster with a version that the unit's own rules out."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         trouble: {type: string, description: "Why the deployment does not work in this cluster. It lasts until a unit runs there again."}
-        excuse: {type: string, description: "How the site was sick before its change. A failure there then does not count against the revision."}
+        excuse: {type: string, description: "How the site was already failing before its change. A failure there then does not count against the revision."}
         changed_from: {type: integer, description: "The revision that served before a change, until the site's units run again."}
         setback:
           type: object
@@ -8283,7 +8315,7 @@ components:
             type: object
             required: [key, reason]
             properties:
-              key: {type: string, example: packages/shop}
+              key: {type: string, example: packages/hello}
               reason: {type: string}
     EtcdServer:
       type: object

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/fasthttp/router"
 	"github.com/valyala/fasthttp"
@@ -33,8 +34,8 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 		switch {
 		case rt.Verb != access.Read:
 			rt.Handle = s.origins.fromOwnPages(web.WarnUnknownParameters(rt.Handle))
-		case rt.Scope == access.ScopeMany: // a misspelled filter would match everything
-			rt.Handle = web.WarnUnknownParameters(rt.Handle)
+		case rt.Scope == access.ScopeMany || strings.HasPrefix(rt.Name, "list"):
+			rt.Handle = web.RefuseMisspelledFilters(rt.Handle)
 		}
 		served := web.NewServedRoute(rt, web.NewRouteMetrics(s.node.Metrics, rt.Name))
 		hot.add(served)

@@ -324,7 +324,7 @@ spec:
                                   properties:
                                     container_image:
                                       description: The container image that the function
-                                        runs, such as `ghcr.io/me/shop:1.4`. After
+                                        runs, such as `ghcr.io/me/web:1.4`. After
                                         a change, the old pods keep serving until
                                         the new ones are ready. Switching between
                                         an image and a module replaces the data grid.
@@ -455,9 +455,9 @@ spec:
                                     credentials for pulling the function''s image,
                                     at most 32. They are used in place of those of
                                     the service account. Names and limits are the
-                                    same as for `secrets`: in the project `shop`,
-                                    `registry` means the Secret `oaas.shop.registry`.
-                                    A change restarts functions; the objects stay.'
+                                    same as for `secrets`: in the project `web`, `registry`
+                                    means the Secret `oaas.web.registry`. A change
+                                    restarts functions; the objects stay.'
                                   items:
                                     type: string
                                   type: array
@@ -466,7 +466,7 @@ spec:
                                     become environment variables of the function's
                                     container. A WebAssembly module or a function
                                     on Knative cannot have any. The name `db` means
-                                    the Secret `oaas.shop.db` in the project `shop`,
+                                    the Secret `oaas.web.db` in the project `web`,
                                     and `oaas.default.db` in the default project.
                                     Create that Secret in the CRM's namespace of each
                                     cluster. A Secret later in the list overrides
@@ -491,7 +491,7 @@ spec:
                             properties:
                               container_image:
                                 description: The container image that the function
-                                  runs, such as `ghcr.io/me/shop:1.4`. After a change,
+                                  runs, such as `ghcr.io/me/web:1.4`. After a change,
                                   the old pods keep serving until the new ones are
                                   ready. Switching between an image and a module replaces
                                   the data grid. A change restarts functions; the
@@ -615,7 +615,7 @@ spec:
                               for pulling the function''s image, at most 32. They
                               are used in place of those of the service account. Names
                               and limits are the same as for `secrets`: in the project
-                              `shop`, `registry` means the Secret `oaas.shop.registry`.
+                              `web`, `registry` means the Secret `oaas.web.registry`.
                               A change restarts functions; the objects stay.'
                             items:
                               type: string
@@ -624,8 +624,8 @@ spec:
                             description: Up to 32 Kubernetes Secrets whose keys become
                               environment variables of the function's container. A
                               WebAssembly module or a function on Knative cannot have
-                              any. The name `db` means the Secret `oaas.shop.db` in
-                              the project `shop`, and `oaas.default.db` in the default
+                              any. The name `db` means the Secret `oaas.web.db` in
+                              the project `web`, and `oaas.default.db` in the default
                               project. Create that Secret in the CRM's namespace of
                               each cluster. A Secret later in the list overrides an
                               earlier one, and `config` overrides both. A list in
@@ -741,7 +741,7 @@ spec:
                             properties:
                               container_image:
                                 description: The container image that the function
-                                  runs, such as `ghcr.io/me/shop:1.4`. After a change,
+                                  runs, such as `ghcr.io/me/web:1.4`. After a change,
                                   the old pods keep serving until the new ones are
                                   ready. Switching between an image and a module replaces
                                   the data grid. A change restarts functions; the
@@ -865,7 +865,7 @@ spec:
                               for pulling the function''s image, at most 32. They
                               are used in place of those of the service account. Names
                               and limits are the same as for `secrets`: in the project
-                              `shop`, `registry` means the Secret `oaas.shop.registry`.
+                              `web`, `registry` means the Secret `oaas.web.registry`.
                               A change restarts functions; the objects stay.'
                             items:
                               type: string
@@ -894,8 +894,8 @@ spec:
                             description: Up to 32 Kubernetes Secrets whose keys become
                               environment variables of the function's container. A
                               WebAssembly module or a function on Knative cannot have
-                              any. The name `db` means the Secret `oaas.shop.db` in
-                              the project `shop`, and `oaas.default.db` in the default
+                              any. The name `db` means the Secret `oaas.web.db` in
+                              the project `web`, and `oaas.default.db` in the default
                               project. Create that Secret in the CRM's namespace of
                               each cluster. A Secret later in the list overrides an
                               earlier one, and `config` overrides both. A list in
@@ -1131,7 +1131,7 @@ spec:
                         affinity:
                           description: 'Rules that attract the deployment to clusters
                             where certain other deployments run, such as `[{class:
-                            shop.Catalogue, weight: 80}]`. Only a change to a required
+                            web.Cache, weight: 80}]`. Only a change to a required
                             rule can move existing units. The deployment does not
                             follow the others when they move later. A change may move
                             deployments to other clusters.'
@@ -1739,9 +1739,9 @@ spec:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
                           description: 'Attributes that are added to all exported
-                            data, such as `{team: shop}`. A name must not contain
-                            `,` or `=`. In a value, write a comma as `%2C`. A change
-                            ends the data grid.'
+                            data, such as `{team: web}`. A name must not contain `,`
+                            or `=`. In a value, write a comma as `%2C`. A change ends
+                            the data grid.'
                           type: object
                         sampling_rate:
                           description: 'The fraction of traces that are recorded,
@@ -1830,7 +1830,7 @@ spec:
                       properties:
                         container_image:
                           description: The container image that the function runs,
-                            such as `ghcr.io/me/shop:1.4`. After a change, the old
+                            such as `ghcr.io/me/web:1.4`. After a change, the old
                             pods keep serving until the new ones are ready. Switching
                             between an image and a module replaces the data grid.
                             A change restarts functions; the objects stay.
@@ -1943,8 +1943,8 @@ spec:
                       description: 'Kubernetes Secrets with the registry credentials
                         for pulling the function''s image, at most 32. They are used
                         in place of those of the service account. Names and limits
-                        are the same as for `secrets`: in the project `shop`, `registry`
-                        means the Secret `oaas.shop.registry`. A change restarts functions;
+                        are the same as for `secrets`: in the project `web`, `registry`
+                        means the Secret `oaas.web.registry`. A change restarts functions;
                         the objects stay.'
                       items:
                         type: string
@@ -1953,7 +1953,7 @@ spec:
                       description: Up to 32 Kubernetes Secrets whose keys become environment
                         variables of the function's container. A WebAssembly module
                         or a function on Knative cannot have any. The name `db` means
-                        the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db`
+                        the Secret `oaas.web.db` in the project `web`, and `oaas.default.db`
                         in the default project. Create that Secret in the CRM's namespace
                         of each cluster. A Secret later in the list overrides an earlier
                         one, and `config` overrides both. A list in `env_overrides`

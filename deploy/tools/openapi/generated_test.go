@@ -1,4 +1,4 @@
-// Package openapi holds the test that others can make a client of the API from its description.
+// Package openapi holds the tests that others can make clients of the API from its description.
 package openapi
 
 import (
@@ -15,10 +15,15 @@ import (
 	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
-// TestGeneratedClient makes a client from openapi.yaml, and has testdata/trial do with it what
+func TestMain(m *testing.M) {
+	defer testproc.RemoveBinary()
+	m.Run()
+}
+
+// TestGeneratedClient makes a Go client from openapi.yaml, and has testdata/trial do with it what
 // the tests of httpapi/client do.
 func TestGeneratedClient(t *testing.T) {
-	defer testproc.RemoveBinary()
+	t.Parallel()
 	spec, err := util.LoadSwagger("../../../httpapi/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 // Command schemas generates everything that describes the fields of users' files: the CRDs, the JSON
 // Schema for editors and oprc-pm explain, and the reference page. The fields and their types come
-// from package model, and their descriptions from httpapi/openapi.yaml.
+// from package model, and their descriptions from httpapi/openapi.yaml. From that file it also generates
+// the reference of the REST API.
 package main
 
 import (
@@ -67,6 +68,9 @@ func generate(top string, api []byte) (map[string]string, error) {
 		}
 	}
 	files[pageFile] = page(documents)
+	if files[operationsFile], err = operationsPage(api); err != nil {
+		return nil, err
+	}
 	files[schemaFile], err = jsonSchema(documents)
 	return files, err
 }

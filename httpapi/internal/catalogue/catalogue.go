@@ -59,7 +59,7 @@ type cataloguePackage struct {
 // answerCatalogue responds with a list of what the items function appends for each package, or only for the package in
 // ?package=. The parameter ?filter= is passed to items, which matches it as a substring of the key.
 func answerCatalogue(rq web.Request, items func(dst []byte, pkg cataloguePackage, filter string) ([]byte, error)) error {
-	only, err := rq.QueryName("package")
+	only, err := rq.QueryAlias("package", "package_name")
 	if err != nil {
 		return err
 	}

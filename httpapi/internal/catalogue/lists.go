@@ -95,7 +95,7 @@ var conditionNumbers = []model.DeploymentCondition{
 func deploymentQuery(rq web.Request) (storage.DeploymentQuery, error) {
 	var q storage.DeploymentQuery
 	var err error
-	if q.Package, err = rq.QueryName("package_name"); err != nil {
+	if q.Package, err = rq.QueryAlias("package_name", "package"); err != nil {
 		return q, err
 	}
 	if q.Class, err = rq.QueryName("class_key"); err != nil {

@@ -105,7 +105,7 @@ func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (bac
 		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
 	}
 	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss backup.Backup) bool { return loss.ID != b.ID }) {
-		rq.Warn("the site has an open loss that this restore does not mend; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
+		rq.Warn("the site has an open loss that this restore does not recover; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
 	}
 	return b, err
 }

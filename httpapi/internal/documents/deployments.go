@@ -102,7 +102,7 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 	rq.WarnUndefinedFunctions(d)
 	plans.WarnVolumes(rq, res.Index, *cmd)
 	answer := deploymentAnswer{id: d.Key, status: web.OutcomeText(res.Outcome), generation: res.Generation}
-	answer.message = "Deployment " + answer.status + " successfully"
+	answer.message = OutcomeMessage("Deployment", answer.status)
 	if wait == 0 {
 		return rq.AnswerJSON(code(res.Outcome), rq.WithWarnings(answer.append(nil)))
 	}

@@ -191,7 +191,7 @@ type storedDeployment struct {
 }
 
 func appendPackageAnswer(dst []byte, id, status string, deployments []storedDeployment) []byte {
-	dst = AppendOutcome(dst, id, status, "Package "+status+" successfully")
+	dst = AppendOutcome(dst, id, status, OutcomeMessage("Package", status))
 	if len(deployments) > 0 {
 		dst = append(dst, `,"deployments":[`...)
 		for i, d := range deployments {
@@ -218,6 +218,15 @@ func AppendOutcome(dst []byte, id, status, message string) []byte {
 	dst = web.AppendJSONString(dst, status, false)
 	dst = append(dst, `,"message":`...)
 	return web.AppendJSONString(dst, message, false)
+}
+
+// OutcomeMessage returns the message of a write's response. For a change, it has the words of the platform's own
+// Package Manager.
+func OutcomeMessage(kind, status string) string {
+	if status == "unchanged" {
+		return kind + " is unchanged"
+	}
+	return kind + " " + status + " successfully"
 }
 
 // newAnswer allocates a buffer that is large enough for most responses to a write.

@@ -35,6 +35,6 @@ func PutRuntimeState(rq web.Request, name string) error {
 	}
 	rq.SetETag(res.ResourceVersion)
 	word := web.OutcomeText(res.Outcome)
-	body := AppendOutcome(nil, name, word, "Runtime state "+word+" successfully")
+	body := AppendOutcome(nil, name, word, OutcomeMessage("Runtime state", word))
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), append(body, '}', '\n'))
 }

@@ -138,7 +138,7 @@ func storedCluster(rq web.Request, name string) (c model.Cluster, found bool, er
 func answerCluster(rq web.Request, name string, code int, word string, res storage.Result, effects model.ClusterEffects) error {
 	rq.Node.WaitForWriteInClusterView(res.Index)
 	rq.SetETag(res.ResourceVersion)
-	body := documents.AppendOutcome(nil, name, word, "Cluster "+word+" successfully")
+	body := documents.AppendOutcome(nil, name, word, documents.OutcomeMessage("Cluster", word))
 	encoded, err := json.Marshal(effects)
 	if err != nil {
 		return fmt.Errorf("encode effects: %w", err)

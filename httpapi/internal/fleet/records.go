@@ -34,12 +34,14 @@ func ListClassRuntimes(rq web.Request) error {
 
 // recordQuery reads the filters of the record lists.
 func recordQuery(rq web.Request) (q model.RecordQuery, err error) {
+	if q.Package, err = rq.QueryAlias("package_name", "package"); err != nil {
+		return q, err
+	}
 	for _, parameter := range []struct {
 		name  string
 		value *string
 	}{
-		{"cluster", &q.Cluster}, {"package_name", &q.Package}, {"class_key", &q.Class},
-		{"environment", &q.Environment}, {"status", &q.Status},
+		{"cluster", &q.Cluster}, {"class_key", &q.Class}, {"environment", &q.Environment}, {"status", &q.Status},
 	} {
 		if *parameter.value, err = rq.QueryName(parameter.name); err != nil {
 			return q, err

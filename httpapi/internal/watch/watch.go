@@ -26,6 +26,9 @@ func (hub *Hub) Watch(rq web.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := web.CheckFilters(rq); err != nil {
+		return err
+	}
 	h := &rq.Ctx.Response.Header
 	h.SetContentType("text/event-stream; charset=utf-8")
 	h.Set(fasthttp.HeaderCacheControl, "no-store")

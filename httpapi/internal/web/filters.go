@@ -1,0 +1,49 @@
+package web
+
+import (
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// RefuseMisspelledFilters is middleware for lists. A filter that is ignored matches everything, so a script would act
+// on documents that it did not mean. Parameters that resemble no known one only get a warning, because browsers and
+// proxies add their own.
+func RefuseMisspelledFilters(next Handler) Handler {
+	return WarnUnknownParameters(func(rq Request) error {
+		if err := next(rq); err != nil {
+			return err
+		}
+		err := CheckFilters(rq)
+		if err != nil { // the error replaces the list
+			rq.Ctx.Response.Header.Del(fasthttp.HeaderContentEncoding)
+			rq.Ctx.Response.Header.Del(headerLink)
+		}
+		return err
+	})
+}
+
+// CheckFilters refuses a query parameter that resembles one that the handler has read. A handler that takes over the
+// connection must call it first.
+func CheckFilters(rq Request) error {
+	for _, name := range rq.UnknownParameters() {
+		for _, known := range rq.KnownParameters.Names {
+			if resembles(name, known) {
+				return InvalidField(Printable([]byte(name)), "is not a known query parameter, did you mean %s?", known)
+			}
+		}
+	}
+	return nil
+}
+
+// resembles reports whether name is a misspelling of known, or the same with a word more or less. Very short names and
+// those with another first letter are within two edits of too many names to count as misspellings.
+func resembles(name, known string) bool {
+	name = strings.ToLower(name)
+	if strings.HasPrefix(known, name+"_") || strings.HasSuffix(known, "_"+name) || strings.HasPrefix(name, known+"_") {
+		return true
+	}
+	return len(name) >= 3 && name[0] == known[0] && model.Nearest(name, []string{known}) != ""
+}
