@@ -46,7 +46,7 @@ build: ## build bin/oprc-pm, a static binary
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/oprc-pm
 
 .PHONY: run
-run: build ## one node with two simulated clusters, the example and six simulated shops, until ^C
+run: build ## one node with two simulated clusters and six simulated sites, until ^C
 	@$(BIN) dev --sites 6 --apply $(EXAMPLE)
 
 .PHONY: cluster
@@ -155,14 +155,14 @@ ui-check: ui-modules ## check the types of the console's sources, and that the p
 	@CGO_ENABLED=0 go -C deploy/tools run -trimpath ./console -check $(CURDIR)/httpapi/ui
 
 .PHONY: demo
-demo: ## record the README's terminal session, docs/demo.svg, with the program and simulated sites
-	@CGO_ENABLED=0 go test -trimpath ./internal/dev/testproc -count=1 -run '^TestDemo$$' -args -demo "$(CURDIR)/docs/demo.svg"
+demo: ## record the README's terminal session, docs/demo.svg, with the program and simulated clusters
+	@CGO_ENABLED=0 go test -trimpath ./internal/dev/testproc -count=1 -run '^TestReadme$$' -args -demo "$(CURDIR)/docs/demo.svg"
 
 .PHONY: ui-picture
 ui-picture: ui-modules ## draw the manual's pictures of the console, in docs; needs Chromium
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
-	  go -C deploy/tools test ./console -count=1 -run '(TestFleetPictures|TestBadNight)/(readme|30)$$' -args -pictures "$$dir" && \
-	  cp "$$dir/night-bad-30-overview-1280.png" docs/console.png && cp "$$dir/fleet-readme-cart-1280-light.png" docs/tree.png
+	  go -C deploy/tools test ./console -count=1 -run 'TestFleetPictures/readme$$|TestFrontPicture' -args -pictures "$$dir" && \
+	  cp "$$dir/front-1280.png" docs/console.png && cp "$$dir/fleet-readme-cart-1280-light.png" docs/tree.png
 
 # For how long: make ui-figures FOR=1m
 FOR ?= 10m
@@ -186,7 +186,7 @@ manifests: ## render deploy/chart into deploy/kubernetes
 CRDS = CGO_ENABLED=0 go -C deploy/tools run -trimpath ./schemas
 
 .PHONY: crds
-crds: ## write deploy/crds, docs/fields.md and the JSON Schema, from package model and openapi.yaml
+crds: ## write deploy/crds, docs/fields.md, docs/rest-reference.md and the JSON Schema, from package model and openapi.yaml
 	@$(CRDS) $(CURDIR)
 
 .PHONY: crds-check
@@ -240,7 +240,7 @@ datadir: ## keep data as this program stores it: directories, a backup, keys in 
 	@ls -l cluster/testdata/datadirs/$(NAME)-* storage/etcd/testdata/released/$(NAME).json
 
 .PHONY: generate
-generate: proto crds ## write all that follows from a new field: crm/crmpb, deploy/crds, docs/fields.md, the JSON Schema
+generate: proto crds ## write all that follows from a new field or route: crm/crmpb, deploy/crds, the reference pages, the JSON Schema
 
 .PHONY: proto
 proto: ## generate crm/crmpb from crm/proto

@@ -118,7 +118,7 @@ var causes = []cause{
 	},
 	{
 		level: VerdictFailing, reason: ReasonCheckFails, isSilent: true,
-		advice: "The check fails between releases, perhaps because of new prices. The printed `invoke` shows its answer.",
+		advice: "The check fails between releases, perhaps because of newly published objects. The printed `invoke` shows its answer.",
 		find:   func(u *UnitStatus) string { return u.CheckFailure.Message },
 		next:   func(u *UnitStatus) string { return u.CheckFailure.Command },
 	},
@@ -162,7 +162,7 @@ var causes = []cause{
 	},
 	{
 		level: VerdictWarning, reason: ReasonDeliveryStuck, atCluster: "published objects do not arrive",
-		advice: "The site has been online for ten minutes without progress. See [prices do not arrive](#prices-do-not-arrive).",
+		advice: "The site has been online for ten minutes without progress. See [published objects do not arrive](#published-objects-do-not-arrive).",
 		find: func(u *UnitStatus) string {
 			if !u.Delivery.Stuck {
 				return ""

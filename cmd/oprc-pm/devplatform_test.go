@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/deploy/examples"
 )
 
 // Fault: a development node starts in a directory of the other kind, or in one that is in use.
@@ -71,7 +72,7 @@ func TestDevSitesKeepWhatTheUserMade(t *testing.T) {
 	contains(t, run("", "invoke till ping --cluster shop-3"), "till:2")
 	contains(t, run("", "objects export till --cluster shop-3 --from-backup latest"), "p-tea", "r-5", `{"count":6}`)
 	contains(t, run("", "objects get till r-1 --cluster shop-2"), `"calls":1`)
-	run("", "apply -f ../../deploy/examples/everywhere.yml")
+	run(strings.NewReplacer("name: sell", "name: echo", "till:1", "till:2").Replace(examples.Till), "apply -f -")
 	dev.end(t)
 
 	contains(t, start("4").err.String(), "your deployment/till has no method sell")

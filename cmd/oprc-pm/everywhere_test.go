@@ -42,18 +42,18 @@ func testAClassAtEverySite(t *testing.T) {
 		contains(t, run(cli.ExitUsage, strings.Replace(file, "    rollout:", more+"    rollout:", 1), "apply -f -"), "placement.everywhere", field)
 	}
 	contains(t, run(cli.ExitOK, file, "apply -f - --wait=1m"), "routers must not be linked", "2 of 2 sites")
-	for _, line := range []string{"get deployments", "describe deployment till", "tree till"} {
+	for _, line := range []string{"get deployments", "describe deployment meter", "tree meter"} {
 		contains(t, run(cli.ExitOK, "", line), "2 of 2 sites")
 	}
-	for _, line := range []string{"invoke till echo --object o", "objects list till", "objects export till -f -"} {
+	for _, line := range []string{"invoke meter echo --object o", "objects list meter", "objects export meter -f -"} {
 		contains(t, run(cli.ExitUsage, "", line), "--cluster")
 	}
 	for _, site := range []string{"shop-1", "shop-2"} {
-		contains(t, run(cli.ExitOK, "", "invoke till echo --object o --cluster "+site), `"calls":1`)
+		contains(t, run(cli.ExitOK, "", "invoke meter echo --object o --cluster "+site), `"calls":1`)
 	}
-	contains(t, run(cli.ExitConflict, "", "rollout restart till"), "at each site")
+	contains(t, run(cli.ExitConflict, "", "rollout restart meter"), "at each site")
 	contains(t, run(cli.ExitFailure, strings.Replace(file, "tier: edge", "tier: egde", 1), "apply -f - --wait=1m"), "shop-1, shop-2", "--lose-objects")
 	run(cli.ExitOK, file, "apply -f - --wait=1m")
 	run(cli.ExitOK, "", "drain shop-2 --wait=1m")
-	contains(t, run(cli.ExitOK, "", "invoke till echo --object o --cluster shop-1"), `"calls":2`)
+	contains(t, run(cli.ExitOK, "", "invoke meter echo --object o --cluster shop-1"), `"calls":2`)
 }

@@ -99,6 +99,9 @@ func TestExamplesInFoldersAreAccepted(t *testing.T) {
 			if strings.HasPrefix(file, pipelineExample) { // TestFromDevToProduction applies these, in their order
 				continue
 			}
+			if filepath.Base(filepath.Dir(file)) == "hello" { // testproc.TestReadme applies these
+				continue
+			}
 			text, err := os.ReadFile(file)
 			check(t, err)
 			oprc(t, server, "", "apply", "--strict", "-f", writeBelow(t, dir, filepath.Base(file), string(text))).want(t, cli.ExitOK)

@@ -39,20 +39,22 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	return cli.Run(ctx, rootCommand, args, in, out, errOut, environ)
 }
 
-const rootExample = `  # Start a node with simulated shops, and see what runs.
-  oprc-pm dev --sites 6 --example
+const rootExample = `  # Start a node with two simulated clusters, and see what runs.
+  oprc-pm dev --as platform --example
   oprc-pm get deployments
-  # Release a new image to all shops, in waves.
-  oprc-pm apply -f deploy/examples/shops/till.yml --image till:2 --wait
-  # Send a price list to all shops.
-  oprc-pm objects publish till prices -f deploy/examples/prices.csv --id 'p-{sku}' --wait
-  # Bring back the sales of a shop whose disk has died.
-  oprc-pm objects restore till --cluster shop-3 --from-backup lost`
+  # Store a package, deploy its classes, and wait until they run.
+  oprc-pm apply -f hello.yml --wait
+  # Release a version to dev, promote it, and take it back.
+  oprc-pm apply -f hello.yml -f dev.yml --version 1.1.0 --wait
+  oprc-pm promote hello --from hello-dev --to hello-prod --wait
+  oprc-pm rollout undo hello-prod --wait
+  # Check the nodes of the control plane.
+  oprc-pm cluster health`
 
 // helpGroups are the sections of the help, each with the names of its commands. All others are under otherTitle.
 var helpGroups = []struct{ title, commands string }{
 	{"Release classes:", "apply create delete diff explain plan promote rehearse rollout"},
-	{"Work with prices, sales and other objects:", "invoke objects"},
+	{"Call methods, and work with objects:", "invoke objects"},
 	{"See what runs:", "describe get logs tree"},
 	{"Connect and maintain sites:", "clusters cordon drain label uncordon"},
 	{"Sign in, and give others access:", "access context login logout project token"},

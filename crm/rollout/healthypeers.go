@@ -65,5 +65,5 @@ func healthyPeerFirst(_ *round, c *Cluster, change Change) Hold {
 	if change != Release || !c.awaitsHealthyPeer {
 		return Hold{}
 	}
-	return Hold{model.CauseWave, "it is sick, and waits until a well cluster has passed", UntilItsTurn}
+	return Hold{model.CauseWave, "it was already failing, and waits until the release has passed in a healthy cluster", UntilItsTurn}
 }

@@ -203,7 +203,7 @@ func excusedText(excused fleet) string {
 	if len(excused) == 0 {
 		return ""
 	}
-	text, told := "sick before this revision, and not counted: "+excused.String(), []string{}
+	text, told := "already failing before this revision, and not counted: "+excused.String(), []string{}
 	for _, c := range excused {
 		if why := c.sickness(); len(told) < maxReasons && !slices.Contains(told, why) {
 			text, told = text+"; in "+c.Name+", "+why, append(told, why)

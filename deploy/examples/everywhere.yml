@@ -1,20 +1,20 @@
 # yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 # A class at every site, each with its own objects on its own volume.
 # docs/fleet.md is its guide.
-name: shops
+name: metering
 classes:
-  - key: Till
+  - key: Meter
     state_spec: {persistent: true}
     function_bindings:
-      - {name: echo, function_key: Till.echo}
+      - {name: echo, function_key: Meter.echo}
 functions:
-  - key: Till.echo
+  - key: Meter.echo
     provision_config:
       container_image: ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
     config: {HTTP_PORT: "80"}
 deployments:
-  - key: till
-    class_key: Till
+  - key: meter
+    class_key: Meter
     placement:
       everywhere: true
       # selector: {tier: edge}   # without a selector, every cluster matches

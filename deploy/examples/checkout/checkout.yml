@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
-# A checkout at every site. Compile checkout.ts first, as docs/kubernetes.md shows.
+# A checkout at every site with the label tier=edge. Compile checkout.ts first, as docs/retail.md shows.
 name: retail
 version: "1.0"
 classes:
@@ -17,7 +17,7 @@ functions:
 deployments:
   - key: checkout
     class_key: Checkout
-    placement: {everywhere: true}
+    placement: {everywhere: true, selector: {tier: edge}}
     # With one core, a repeated call can't overlap the call that timed out.
     odgm: {cpu_limit: "1", memory_limit: 2Gi}
     rollout: {wave: 1, check: {method: ping}, on_failure: rollback}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	"helm.sh/helm/v4/pkg/chart/v2/lint"
 	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
+	"helm.sh/helm/v4/pkg/strvals"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -281,5 +283,33 @@ func TestEarlierValues(t *testing.T) {
 	t.Parallel()
 	if _, err := render(filepath.Join(top, chartDir), map[string]any{"gitops": nil}); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestReadmesInstall renders the chart with the values of the README's command.
+func TestReadmesInstall(t *testing.T) {
+	t.Parallel()
+	readme, err := os.ReadFile(filepath.Join(top, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	command := regexp.MustCompile(`helm install oprc-pm (\S+) .* --set (.*)\$\(deploy/version`).FindStringSubmatch(string(readme))
+	if command == nil {
+		t.Fatal("the README has no helm install")
+	}
+	values, err := strvals.Parse(command[2] + "1.0.0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects, err := render(filepath.Join(top, command[1]), values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := only[*apps.StatefulSet](t, decoded(t, objects), "oprc-pm")
+	if got := set.Spec.Template.Spec.Containers[0].Image; *set.Spec.Replicas != 3 || got != "REGISTRY/oprc-pm:1.0.0" {
+		t.Errorf("got %d replicas of %s, want 3 of the README's image", *set.Spec.Replicas, got)
+	}
+	if all := strings.Join(objects, ""); !strings.Contains(all, "mode: enforce") || !strings.Contains(all, "security: require") {
+		t.Error("the nodes lack authentication or TLS")
 	}
 }

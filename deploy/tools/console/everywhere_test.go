@@ -15,7 +15,7 @@ func TestAClassAtEverySite(t *testing.T) {
 	}
 	p.misbehave(`{"volumes":"old-release"}`)
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", string(example)+"    backup: {interval: 24h}\n")
-	b.open(p.url + "/#/deployments/till")
+	b.open(p.url + "/#/deployments/meter")
 	b.see("1 failing", "1 running", "Each site has its own objects", "Last backup:", "0 objects")
 	b.bothSchemes("everywhere")
 	b.loadAxe()
@@ -23,7 +23,7 @@ func TestAClassAtEverySite(t *testing.T) {
 		t.Errorf("got violations of accessibility: %v", found)
 	}
 	b.goTo("#/")
-	b.see("Failing", "till: deploy")
+	b.see("Failing", "meter: deploy")
 	b.goTo("#/clusters/oaas-1")
 	b.see("Classes here", "Revision 1")
 }

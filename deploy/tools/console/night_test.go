@@ -25,11 +25,20 @@ const (
 // newFactories is a platform with healthy sites f-1, f-2 and so on. Their windows open in some hours.
 func newFactories(t testing.TB, sites int) *platform {
 	t.Helper()
+	names := make([]string, sites)
+	for i := range names {
+		names[i] = fmt.Sprintf("f-%d", i+1)
+	}
+	return newSitesNamed(t, names...)
+}
+
+func newSitesNamed(t testing.TB, names ...string) *platform {
+	t.Helper()
 	p := newPlatform(t, nil)
 	p.addPackages()
-	for i := range sites {
+	for i, name := range names {
 		opens := (time.Now().UTC().Hour() + 14 + i%2) % 24
-		c := model.Cluster{Name: fmt.Sprintf("f-%d", i+1), BaseURL: fmt.Sprintf("http://f-%d.invalid", i+1), ManagedBy: model.ManagedByAPI}
+		c := model.Cluster{Name: name, BaseURL: "http://" + name + ".invalid", ManagedBy: model.ManagedByAPI}
 		c.SetDefaults()
 		command, err := storage.NewPutCluster(c, storage.Create, 0)
 		p.apply(command, err)
@@ -166,7 +175,6 @@ func (b *tab) fits(name string) {
 }
 
 // TestBadNight: the first page has each trace of the night, with its site, its cause and the next step.
-// make ui-picture takes the README's picture from here.
 func TestBadNight(t *testing.T) {
 	t.Parallel()
 	for _, sites := range []int{12, 30, 1_000} {

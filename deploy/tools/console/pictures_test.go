@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -68,6 +69,31 @@ func TestFleetPictures(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestFrontPicture: after the README's story, the first page shows the promoted release, the one that was rolled back,
+// and the healthy nodes. make ui-picture takes the README's picture from here.
+func TestFrontPicture(t *testing.T) {
+	t.Parallel()
+	const failure = "revision 3 failed its check in dev-1: method greet answered APP_ERROR"
+	p := newSitesNamed(t, "dev-1", "staging-1", "prod-asia", "prod-eu-1", "prod-eu-2", "prod-us-1", "prod-us-2", "edge-1", "edge-2", "edge-3")
+	back := model.AutomaticRollback{Revision: 3, At: ago(time.Hour), Cause: failure, Cluster: "dev-1"}
+	p.release("hello-dev", model.Rollout{ReturnTo: 2}, model.RolloutStatus{RolledBack: back}, nil, "1.0.0", "1.1.0", "1.2.0", "1.1.0")
+	p.tellOf(1, model.Event{Type: model.EventWarning, Reason: "RolledBack", Message: failure}, "hello-dev")
+	for i, stage := range []struct {
+		key      string
+		clusters int
+	}{{"hello-prod", 8}, {"hello-staging", 1}} {
+		p.release(stage.key, model.Rollout{}, model.RolloutStatus{}, nil, "1.0.0", "1.1.0")
+		message := fmt.Sprintf("revision 2 runs in %[1]d of %[1]d clusters", stage.clusters)
+		p.tellOf(3+2*i, model.Event{Type: model.EventNormal, Reason: "RolloutComplete", Message: message}, stage.key)
+	}
+	b := newTab(t)
+	b.open(p.url)
+	b.seeRow("Rolled back", "hello-dev", failure)
+	b.seeRow("Released", "hello-prod", "8 of 8 clusters")
+	b.see("3 of 3 healthy")
+	b.fits("front")
 }
 
 func (b *tab) bothSchemes(name string) {

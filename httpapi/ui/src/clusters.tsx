@@ -14,7 +14,7 @@ import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { clusterHref, deploymentHref, href, replace, route } from "./route";
-import { useShopColumns } from "./shops";
+import { useSiteColumns } from "./sitecolumns";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan, Unit } from "./types";
@@ -78,7 +78,7 @@ export function Clusters() {
 }
 
 function ClusterTable({ rows }: { rows: Cluster[] }) {
-  const ofShops = useShopColumns();
+  const ofShops = useSiteColumns();
   const columns = useMemo(() => [...clusterColumns.slice(0, 2), ...ofShops, ...clusterColumns.slice(2)], [ofShops]);
   return <Table label="Clusters" wraps keyOf={(c) => c.name} rows={rows} columns={columns} />;
 }

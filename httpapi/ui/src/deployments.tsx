@@ -39,7 +39,7 @@ export function Deployments() {
           type="search"
           class="filter"
           aria-label="Filter deployments"
-          placeholder="Name, package:shop, cluster:edge-1"
+          placeholder="Name, package:web, cluster:edge-1"
           value={filter}
           onInput={(e) => replace(filterHref(e.currentTarget.value))}
         />

@@ -82,7 +82,7 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
   const sites = [...new Set([...missed, ...unsaved, ...(d.rollout_status?.behind ?? [])])].flatMap((name) => known.get(name) ?? []).filter((c) => !isFrozen(c));
   const sick = new Set(d.rollout_status?.excused);
   const causes: [Set<string>, string][] = [
-    [sick, "sick before the release"],
+    [sick, "already failing before the release"],
     [missed, "offline in the window"],
     [unsaved, "the backup before the change has failed"],
     [new Set(d.rollout_status?.unprepared), "the modules, the backups or the new pods take long"],
@@ -97,7 +97,7 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
         {cause}, so {lacks(d)} does not run there
         <Next>
           {sick.has(some[0]!.name) || cause === "failing" ? (
-            "Mend the site. It then catches up by itself."
+            "Fix the site. It then catches up by itself."
           ) : some.some((c) => c.next_window?.opens) ? (
             <>
               Wait for the next window (<NextWindow of={some} />

@@ -52,7 +52,7 @@ export function Losses({ name, cluster, backups, changed }: { name: string; clus
         <div key={b.id}>
           <p class="note progress">
             <span>
-              <Mark look={{ ...lookOf("Warning"), word: "Lost" }} /> <Reach backup={b} /> {!!b.loss?.conflicts && `The last mend has left ${counted(b.loss.conflicts, "conflict")}.`}
+              <Mark look={{ ...lookOf("Warning"), word: "Lost" }} /> <Reach backup={b} /> {!!b.loss?.conflicts && `The last recovery has left ${counted(b.loss.conflicts, "conflict")}.`}
             </span>
             <Act kind="deployments" about={b.id} onClick={() => ask(b)}>
               Dismiss…

@@ -41,7 +41,7 @@ interface Need {
 /** The rows for each kind are limited, so that a hundred lost clusters don't hide a failed deployment. */
 const mostNeeds = 6;
 
-const afterRollback = "Mend the cause, and apply the release again. Until then, the earlier version stays.";
+const afterRollback = "Fix the cause, and apply the release again. Until then, the earlier version stays.";
 
 /** The summary of a rollback goes on with other matters after its cause. They get a line of their own. */
 function reasonOf({ why = "", rolled_back: back }: Summary): Pick<Need, "why" | "next" | "besides"> {

@@ -40,7 +40,7 @@ function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed
         <p class={r.stuck ? "note progress" : "progress"} key={r.cluster}>
           <Mark look={lookOfRestore(r)} />
           <span>
-            {r.mends ? "Mend of the losses" : "Restore of backup " + r.backup.id} in <strong>{r.cluster}</strong>, requested <Ago at={r.requested_at} /> ago.{" "}
+            {r.mends ? "Recovery of the losses" : "Restore of backup " + r.backup.id} in <strong>{r.cluster}</strong>, requested <Ago at={r.requested_at} /> ago.{" "}
             {r.message && <Said text={capital(r.message) + (r.objects ? ` (${count(r.objects)}${r.step === "Filling" ? " of " + count(r.backup.objects) : ""}).` : ".")} />}
           </span>
           {(r.step === "Filling" || r.step === "Mending") && (

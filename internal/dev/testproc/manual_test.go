@@ -87,7 +87,7 @@ func (n *newcomer) typeLine(line string) string {
 	if fails { // the pages say so
 		want = "exit 1"
 	}
-	if strings.Contains(line, "/till:2/") { // the tutorial's shop waits for its window
+	if strings.Contains(line, "/till:2/") { // the retail example waits for its window
 		want = "exit 5"
 	}
 	said, err := n.shell.run(n.t.Context(), line+"\necho \"exit $?\"")
@@ -99,6 +99,18 @@ func (n *newcomer) typeLine(line string) string {
 		n.t.Errorf("%s warns:\n%s", line, said)
 	}
 	return said
+}
+
+// soonSees repeats a line until its output matches a pattern.
+func (n *newcomer) soonSees(line, pattern string) {
+	n.t.Helper()
+	waitFor(n.t, minWaitTimeout, line+" prints "+pattern, func() error {
+		said, err := n.shell.run(n.t.Context(), line)
+		if err == nil && !regexp.MustCompile(pattern).MatchString(said) {
+			err = errors.New(said)
+		}
+		return err
+	})
 }
 
 // sees fails unless the output of each command in want contains its text.
@@ -118,7 +130,7 @@ func (n *newcomer) seesExcerpt(output, excerpt string) {
 	for line := range strings.SplitSeq(excerpt, "\n") {
 		pattern := strings.ReplaceAll(strings.Join(strings.Fields(regexp.QuoteMeta(line)), " +"), "…", ".*")
 		if !regexp.MustCompile("(?m)^" + pattern + " *$").MatchString(output) {
-			n.t.Errorf("the tutorial shows %q, but its commands print\n%s", line, output)
+			n.t.Errorf("the page shows %q, but its commands print\n%s", line, output)
 		}
 	}
 }
@@ -146,18 +158,14 @@ func (n *newcomer) follow(page string) map[string]string {
 	return printed
 }
 
-// TestTutorial saves the files, types the commands and compares the output of the tutorial, up to its
-// three nodes, with a window that is days away. Then it stops make run, with ^C and with kill -9.
+// TestTutorial saves the files, types the commands and compares the output of the tutorial.
+// Then it stops make run, with ^C and with kill -9.
 //
 // Expected: each next run has the same pods and objects, and records only that the agents have connected.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	n := makeRun(t)
-	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Three nodes")
-	printed := n.follow(strings.ReplaceAll(tutorial, `"Sun `, `"`+time.Now().AddDate(0, 0, 3).Format("Mon ")))
-	if got := printed["objects export till --cluster shop-1"]; !strings.Contains(got, "monday") || strings.Contains(got, "garbage") {
-		t.Errorf("after the restore, the shop has %s", got)
-	}
+	printed := n.follow(readTop(t, "docs/tutorial.md"))
 	const call = "invoke disk plus --object c1 --data 5"
 	if got := printed["describe deployment Record"]; strings.Count(got, "\n") > 24 || strings.Contains(got, "null") || strings.Contains(got, "export") {
 		t.Errorf("describe of the healthy example needs more than one screen, has a null, or has advice on objects:\n%s", got)

@@ -2,6 +2,7 @@ package testproc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,6 +51,13 @@ func (s *screen) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.text.Write(p)
+}
+
+// peek returns what take would return, and leaves it there.
+func (s *screen) peek() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.TrimSpace(s.text.String())
 }
 
 // take returns what was printed since the last call.
@@ -108,11 +116,12 @@ func complain(ctx context.Context, name string, err error) error {
 	return interp.ExitStatus(2)
 }
 
-// curl knows the options that the table uses.
+// curl knows the options that the table and the manual use.
 func (s *shell) curl(ctx context.Context, args []string) error {
 	hc := interp.HandlerCtx(ctx)
-	method, url, after := http.MethodGet, "", ""
+	var method, url, after string
 	var body io.Reader
+	showsHead := false
 	header := http.Header{}
 	add := func(line string) {
 		if name, value, found := strings.Cut(line, ":"); found {
@@ -125,7 +134,18 @@ func (s *shell) curl(ctx context.Context, args []string) error {
 			value = args[1]
 		}
 		switch option {
-		case "-s":
+		case "-s", "-N":
+		case "-i":
+			showsHead = true
+		case "-d", "--data-binary":
+			if file, named := strings.CutPrefix(value, "@"); named {
+				text, err := os.ReadFile(filepath.Join(hc.Dir, file))
+				if err != nil {
+					return complain(ctx, "curl", err)
+				}
+				value = string(text)
+			}
+			body, more = strings.NewReader(value), 2
 		case "-w":
 			after, more = value, 2
 		case "-X":
@@ -151,6 +171,13 @@ func (s *shell) curl(ctx context.Context, args []string) error {
 		}
 		args = args[more:]
 	}
+	if !strings.Contains(url, "://") {
+		url = "http://" + url
+	}
+	if body != nil {
+		method = cmp.Or(method, http.MethodPost)
+		header.Set("Content-Type", cmp.Or(header.Get("Content-Type"), "application/x-www-form-urlencoded"))
+	}
 	request, err := http.NewRequestWithContext(ctx, method, url, body)
 	if err != nil {
 		return complain(ctx, "curl", err)
@@ -161,6 +188,11 @@ func (s *shell) curl(ctx context.Context, args []string) error {
 		return complain(ctx, "curl", err)
 	}
 	defer response.Body.Close()
+	if showsHead {
+		_, _ = fmt.Fprintln(hc.Stdout, response.Proto, response.Status)
+		_ = response.Header.Write(hc.Stdout)
+		_, _ = fmt.Fprintln(hc.Stdout)
+	}
 	if _, err := io.Copy(hc.Stdout, response.Body); err != nil {
 		return complain(ctx, "curl", err)
 	}

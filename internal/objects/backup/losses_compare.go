@@ -39,7 +39,7 @@ func (a *Archive) BackUpForRecovery(ctx context.Context, key, cluster string, ex
 	if len(b.destinations) == 0 {
 		return nil, err
 	}
-	a.recordEvent(ctx, key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made for a mend", b.ID, model.Counted(b.Objects, "object")))
+	a.recordEvent(ctx, key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made for a recovery", b.ID, model.Counted(b.Objects, "object")))
 	losses, err := a.OpenLosses(ctx, key, s.Owner, cluster)
 	return &LossComparison{Subject: &s, Current: b, Losses: losses, archive: a}, err
 }

@@ -189,7 +189,7 @@ func (p *preview) addNew() {
 // The caller fills in the result's PublicationStatus.
 func (p *preview) finish() model.PublishResult {
 	if p.file.isExport {
-		p.note(model.MistakeOtherSites, p.publication, `the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
+		p.note(model.MistakeOtherSites, p.publication, `the file is an export, so each site would get one site's own values; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
 	}
 	p.result.Entries = []model.EntryChanges{}
 	for _, name := range p.names() {

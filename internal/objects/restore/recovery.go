@@ -196,6 +196,6 @@ func (w *worker) endRecovery(ctx context.Context, f *facts, tried, remaining []b
 			kind, message = model.EventWarning, fmt.Sprintf("the site's objects conflict with those of backup %s, so that loss stays open", remaining[0].ID)
 		}
 		records.SetStep(next, model.RestoreDone, message)
-		return []model.Event{records.NewEvent(next, kind, model.ReasonRestoreDone, "the mend has ended: "+message)}, nil
+		return []model.Event{records.NewEvent(next, kind, model.ReasonRestoreDone, "the recovery has ended: "+message)}, nil
 	})
 }

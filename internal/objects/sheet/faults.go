@@ -123,7 +123,7 @@ func (t *table) adviceOnIDs() string {
 		}
 	}
 	if len(names) == 0 {
-		return "no column gives each row an id of its own; give each product a SKU in the shop's system, export it again, and delete the rows without one"
+		return "no column gives each row an id of its own; give each item a unique code in the source system, export it again, and delete the rows without one"
 	}
 	return fmt.Sprintf("these columns could give the ids with --id: %.40q", names[:min(len(names), maxListedRows)])
 }

@@ -54,7 +54,7 @@ var table = []Metric{
 	{"oprc_cluster_write_queue_commands", Gauge, "", "Commands waiting or in flight on the leader."},
 	{"oprc_crm_agent_connected", Gauge, "`cluster`", "1 if the site's agent is connected, else 0. Only on the leader, and only for clusters with an agent."},
 	{"oprc_crm_call_duration_seconds", Histogram, "`cluster`", "Duration of CRM calls."},
-	{"oprc_crm_calls_queued", Gauge, "`priority`", "Calls that wait in the leader's queue: mend (repairs and returns), finish, begin (releases), routine. 0 on followers."},
+	{"oprc_crm_calls_queued", Gauge, "`priority`", "Calls that wait in the leader's queue: `mend` (repairs and rollbacks), `finish`, `begin` (releases) and `routine`. 0 on followers."},
 	{"oprc_crm_calls_total", Counter, "`cluster`, `call`, `class`", "CRM calls by outcome: ok, retryable, terminal, not_supported, fenced, not_found, canceled, pending (not yet possible)."},
 	{"oprc_crm_circuit_opens_total", Counter, "", "Circuits that opened."},
 	{"oprc_crm_cluster_circuit", Gauge, "`cluster`", "0 closed, 1 half open, 2 open. Only on the leader."},

@@ -66,7 +66,7 @@ func (p commands) accessGrantCommand() *cobra.Command {
 or group/ISSUER:GROUP for all members of a group. You can't grant a role that has more
 rights than your own. With --project the role applies only in that project.`,
 		Example: `  oprc-pm access grant developer token:k3v9x2m8q1za
-  oprc-pm access grant developer token:k3v9x2m8q1za --project shop
+  oprc-pm access grant developer token:k3v9x2m8q1za --project web
   oprc-pm access grant viewer group/corp:staff`,
 		Args: cli.UsageArgs(cobra.ExactArgs(2)),
 	}

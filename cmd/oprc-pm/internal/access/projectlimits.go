@@ -27,8 +27,8 @@ func (p commands) projectSetCommand() *cobra.Command {
 refused. Existing deployments keep running, even if the project is already over the limit.
 Limits that you don't give stay unchanged, and the value none removes a limit. You can
 also limit the project named default.`,
-		Example: `  oprc-pm project set shop --max-packages 20 --max-deployments 50 --max-bytes 64Mi
-  oprc-pm project set shop --max-bytes none`,
+		Example: `  oprc-pm project set web --max-packages 20 --max-deployments 50 --max-bytes 64Mi
+  oprc-pm project set web --max-bytes none`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

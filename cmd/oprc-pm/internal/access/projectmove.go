@@ -21,7 +21,7 @@ func (p commands) projectMoveCommand() *cobra.Command {
 those. Running units don't change, except that functions with secrets are rolled out with
 the Secrets of the new project. Packages that depend on each other must move together,
 because a package can depend only on packages in its own project or in shared.`,
-		Example: `  oprc-pm project move shop --to shop
+		Example: `  oprc-pm project move thumbs --to web
   oprc-pm project move base site --to web --dry-run`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 	}

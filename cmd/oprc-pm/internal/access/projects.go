@@ -19,8 +19,8 @@ func (p commands) projectCommand() *cobra.Command {
 		Long: `A project gives a team its own part of the platform. Each package is in one project,
 with everything that belongs to it. A role in a project lets you see and change the
 resources in that project, and nothing else.`,
-		Example: `  oprc-pm project create shop
-  oprc-pm token create shop-ci --role developer --project shop > shop.token`,
+		Example: `  oprc-pm project create web
+  oprc-pm token create web-ci --role developer --project web > web.token`,
 	})
 	cmd.AddCommand(p.projectCreateCommand(), p.projectListCommand(), p.projectSetCommand(), p.projectMoveCommand(), p.projectDeleteCommand())
 	return cmd
@@ -35,7 +35,7 @@ you create goes into it. Otherwise choose it with --project NAME.
 
 A project named shared is special: anyone who can read any project can read it, and
 packages of all projects can depend on its packages.`,
-		Example: `  oprc-pm project create shop`,
+		Example: `  oprc-pm project create web`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -82,7 +82,7 @@ func (p commands) projectDeleteCommand() *cobra.Command {
 		Short: "Delete an empty project",
 		Long: `Delete a project and the tokens that were created for it. First delete its packages and
 deployments, and revoke all other roles in it.`,
-		Example: `  oprc-pm project delete shop`,
+		Example: `  oprc-pm project delete web`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -46,7 +46,7 @@ rights until you run access grant.
 With --grants-file no server is called. The command writes a file for the setting
 auth.grants_file, so that an installation has an admin from its first start.`,
 		Example: `  oprc-pm token create ci --role developer > ci.token
-  oprc-pm token create shop-ci --role developer --project shop > shop.token
+  oprc-pm token create web-ci --role developer --project web > web.token
   oprc-pm token create nightly --role viewer --ttl 720h
   oprc-pm token create admin --role admin --grants-file grants.yaml > admin.token`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),

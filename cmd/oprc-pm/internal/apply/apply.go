@@ -82,11 +82,11 @@ one waits for an approval, and with 5 on timeout. If a Secret is missing, it pri
 command that creates it, and keeps waiting.`,
 		Example: `  oprc-pm apply -f deploy/examples/echo.yml
   oprc-pm apply -f deploy/examples --wait=2m
-  oprc-pm apply -f shop.yml --dry-run=server
+  oprc-pm apply -f web.yml --dry-run=server
   oprc-pm apply -f thumbs.yml -f dev.yml --version 1.4.0 --image resize=resize:1.4 --wait
   oprc-pm apply -f deploy/examples --prune --yes
-  oprc-pm apply --strict -f shop.yml --image ghcr.io/me/shop:1.4
-  oprc-pm apply --strict -f shop.yml --image Cart.add=ghcr.io/me/cart:1.4 --image Cart.total=ghcr.io/me/sums:2.0
+  oprc-pm apply --strict -f web.yml --image ghcr.io/me/web:1.4
+  oprc-pm apply --strict -f web.yml --image Cart.add=ghcr.io/me/cart:1.4 --image Cart.total=ghcr.io/me/sums:2.0
   python -m app gen | oprc-pm apply --strict -f - --image ghcr.io/me/app:1`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.apply(cmd.Context(), o) },

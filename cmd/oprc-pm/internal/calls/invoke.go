@@ -48,8 +48,8 @@ needs access to Kubernetes (see clusters access).
 
 With many clusters, the command prints one line of JSON for each, as its answer arrives:
 
-  {"cluster":"shop-1","status":"OKAY","answer":{"total":42}}
-  {"cluster":"shop-2","status":"OFFLINE"}
+  {"cluster":"edge-1","status":"OKAY","answer":{"total":42}}
+  {"cluster":"edge-2","status":"OFFLINE"}
 
 A payload that is not JSON is in "text" or "base64". A failure has its message in "error".
 
@@ -57,7 +57,7 @@ A payload that is not JSON is in "text" or "base64". A failure has its message i
 		Example: `  oprc-pm invoke counter increment --object c1 --data 5
   oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
   echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge
-  oprc-pm invoke till total --all-clusters`,
+  oprc-pm invoke meter total --all-clusters`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: show.CompleteFirst(p.Env, 1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -67,7 +67,7 @@ func (p commands) tlsInitCommand() *cobra.Command {
 gossip key. Existing files are kept, so you can repeat the command. The authorities are
 valid for ten years.`,
 		Example: `  oprc-pm tls init
-  oprc-pm tls init --dir /secure/shop --name shop`,
+  oprc-pm tls init --dir /secure/web --name web`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			made, err := o.folder(p).Init(name)

@@ -47,7 +47,7 @@ func (c *Chain) PrintHints(program, serverFlag string) {
 		return
 	}
 	c.env.Printf(`
-To cut a shop's uplink, and to mend it:
+To cut a site's uplink, and to restore it:
   curl -X DELETE %[1]s/%[2]s/uplink
   curl -X PUT %[1]s/%[2]s/uplink
 To take its disk away, and to bring its objects back:

@@ -52,7 +52,7 @@ func (c *Chain) prepare(ctx context.Context, api *client.Client) error {
 		c.env.Errorf("note: your deployment/%s has no method %s, so the shops get no receipts and no prices; %s\n", till, sale, startAnew)
 		return nil
 	}
-	c.env.Printf("The agents have connected. Each new shop gets a till, prices, %d receipts and a backup.\n", receipts)
+	c.env.Printf("The agents have connected. For the retail example, each new site gets a till, prices, %d receipts and a backup.\n", receipts)
 	if err := atEach(ctx, api, fresh, sell); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // WavesHelp is the rule of InWaves, for the help of its commands.
-const WavesHelp = `The command names a site that was sick before, or that it has left unchanged, and goes on. It
+const WavesHelp = `The command names a site that was already failing, or that it has left unchanged, and goes on. It
 stops if it has harmed a site, or if three well sites have failed before any has passed. A
 working site that already has the image counts as passed.
 
@@ -90,5 +90,5 @@ func (e *evidence) EarlierHarm() error {
 	if e.hasPassed || len(e.suspects) == 0 {
 		return nil
 	}
-	return fmt.Errorf("each cluster that is done fails: %s; mend that, or leave them out", model.NameList(e.suspects))
+	return fmt.Errorf("every cluster that has been changed so far is failing: %s; fix them, or leave them out", model.NameList(e.suspects))
 }

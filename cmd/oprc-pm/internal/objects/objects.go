@@ -29,7 +29,7 @@ To move a class from memory to a volume, under the same name:
   oprc-pm objects get cart ann
   oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects import cart -f cart.jsonl
-  oprc-pm objects publish till prices -f prices.csv
+  oprc-pm objects publish meter tariffs -f tariffs.csv
   oprc-pm objects backups cart
   oprc-pm objects restore cart --from-backup latest`,
 	})

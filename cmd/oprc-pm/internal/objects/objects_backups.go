@@ -59,10 +59,10 @@ func (p commands) objectsBackupsCommand() *cobra.Command {
 		Short: "List the backups of a deployment's objects, or make one",
 		Long:  backupsHelp,
 		Example: `  oprc-pm objects backups cart
-  oprc-pm objects backups till --cluster shop-1 --now
-  oprc-pm objects backups till -l region=north --now
-  oprc-pm objects backups till --dismiss 20270102T140500Z-0f3a91c2
-  oprc-pm objects restore till --cluster shop-1 --from-backup latest`,
+  oprc-pm objects backups meter --cluster edge-1 --now
+  oprc-pm objects backups meter -l region=north --now
+  oprc-pm objects backups meter --dismiss 20270102T140500Z-0f3a91c2
+  oprc-pm objects restore meter --cluster edge-1 --from-backup latest`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dismissed != "" && (now || choice.IsMany()) {

@@ -49,8 +49,8 @@ If one of many clusters is not exported, its file of another --prefix gets the s
 ` + backupNamesHelp + "\n\n" + outageHelp + "\n\n" + many.Help,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
-  oprc-pm objects export till --all-clusters -f tills/
-  oprc-pm objects export till --all-clusters --prefix r-20270131 -f sales/
+  oprc-pm objects export meter --all-clusters -f meters/
+  oprc-pm objects export meter --all-clusters --prefix r-20270131 -f readings/
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -87,9 +87,9 @@ func (p commands) objectsImportCommand() *cobra.Command {
 		Long:  importHelp,
 		Example: `  oprc-pm objects import cart -f cart.jsonl
   oprc-pm objects import cart --from-backup latest
-  oprc-pm objects import till --all-clusters --from-backup replaced --prefix r-
+  oprc-pm objects import meter --all-clusters --from-backup replaced --prefix r-
   oprc-pm objects import stock --all-clusters -f opening.jsonl.gz --overwrite
-  oprc-pm objects import till --cluster shop-1,shop-2 -f tills/`,
+  oprc-pm objects import meter --cluster edge-1,edge-2 -f meters/`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var path string

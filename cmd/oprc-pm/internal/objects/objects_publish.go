@@ -24,7 +24,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-const publishHelp = `Give a named file of objects, such as a price list, to each site of a class on a volume.
+const publishHelp = `Give a named file of objects, such as a lookup table, to each site of a class on a volume.
 The leader delivers it now, and again to a site that returns, is new, was restored, or has
 another disk. The newest version wins. Without -f, the command shows which sites lack a
 publication, and why.
@@ -33,7 +33,7 @@ publication, and why.
 with null for each entry that was added to them since. Each further undo goes back one more.
 
 The file is like that of objects import, without triggers, and has up to 64 MiB:
-  {"id": "p-1001", "entries": {"price": 249}}
+  {"id": "t-1001", "entries": {"price": 249}}
 
 ` + tableHelp + ` --columns takes only some columns, and can rename them.
 
@@ -74,12 +74,12 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 		Use:   "publish DEPLOYMENT [NAME [-f FILE | --history | --undo | --remove]]",
 		Short: "Give a file of objects to every site, also to those that are offline now",
 		Long:  publishHelp,
-		Example: `  oprc-pm objects publish till prices -f prices.csv --id 'p-{SKU}' --wait
-  oprc-pm objects publish till prices -f export.csv --id 'p-{SKU}' --columns 'price=Regular price' --max-change price=30%
-  oprc-pm objects publish till prices --undo --wait
-  oprc-pm objects publish till north-offers -f offers.jsonl -l region=north --dry-run
-  oprc-pm objects publish till                   # which sites lack what?
-  oprc-pm objects publish till prices --remove   # deletes no object`,
+		Example: `  oprc-pm objects publish meter tariffs -f tariffs.csv --id 't-{code}' --wait
+  oprc-pm objects publish meter tariffs -f export.csv --id 't-{code}' --columns 'price=Day rate' --max-change price=30%
+  oprc-pm objects publish meter tariffs --undo --wait
+  oprc-pm objects publish meter north -f north.jsonl -l region=north --dry-run
+  oprc-pm objects publish meter                    # which sites lack what?
+  oprc-pm objects publish meter tariffs --remove   # deletes no object`,
 		Args:              cli.UsageArgs(cobra.RangeArgs(1, 2)),
 		ValidArgsFunction: show.CompleteFirst(p.Env, 1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -119,7 +119,7 @@ func (o *publishing) check() error {
 	case len(o.files) > 1:
 		return cli.Usagef("-f is given %d times; join the files, or publish each under a name of its own", len(o.files))
 	case o.name == "" && (len(deeds) > 0 || waits):
-		return cli.Usagef("name the publication after the deployment, as in: oprc-pm objects publish %s prices", shell.Quote(o.key))
+		return cli.Usagef("name the publication after the deployment, as in: oprc-pm objects publish %s NAME", shell.Quote(o.key))
 	case len(deeds) > 1:
 		return cli.Usagef("use only one of -f, --history, --undo and --remove")
 	case waits && (o.remove || o.history || o.dryRun):

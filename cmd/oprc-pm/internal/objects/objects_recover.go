@@ -79,7 +79,7 @@ func (p commands) printRecovered(r model.ObjectRestore) {
 	subject := "deployment/" + r.Deployment + ": "
 	switch {
 	case r.Step == model.RestoreCanceled:
-		p.Printf("%sthe mend in %s is canceled, and its losses stay open\n", subject, cli.Cell(r.Cluster))
+		p.Printf("%sthe recovery in %s is canceled, and its losses stay open\n", subject, cli.Cell(r.Cluster))
 		return
 	case len(r.Losses) == 0:
 		p.Printf("%s%s has no open loss\n", subject, cli.Cell(r.Cluster))
@@ -94,7 +94,7 @@ func (p commands) printRecovered(r model.ObjectRestore) {
 	}
 	text := fmt.Sprintf("%s%s %s (in %s)\n", subject, cli.Cell(r.Cluster), strings.Join(done, ", and "), cli.HumanDuration(r.EndedAt.Sub(r.RequestedAt)))
 	for _, b := range r.Losses {
-		state := "mended"
+		state := "recovered"
 		if b.IsOpenLoss() {
 			state = "still open"
 		}

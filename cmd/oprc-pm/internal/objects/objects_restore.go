@@ -70,14 +70,14 @@ func (p commands) objectsRestoreCommand() *cobra.Command {
 		Use:   "restore DEPLOYMENT... [--from-backup ID | --cancel]",
 		Short: "Replace the objects on a volume with those of a backup",
 		Long:  restoreHelp,
-		Example: `  oprc-pm objects restore till --cluster shop-1 --from-backup lost
-  oprc-pm rollout undo till --wait
-  oprc-pm objects restore till --cluster shop-1 --from-backup before-7
-  oprc-pm objects restore till --cluster shop-1,shop-2 --from-backup before-7 --yes
-  oprc-pm objects restore till --cluster shop-1 --from-backup "2027-01-02 14:05"
-  oprc-pm objects restore till stock --all-clusters --from-backup before-7
-  oprc-pm objects restore till --cluster shop-1            # follow it again
-  oprc-pm objects restore till --cluster shop-1 --cancel`,
+		Example: `  oprc-pm objects restore meter --cluster edge-1 --from-backup lost
+  oprc-pm rollout undo meter --wait
+  oprc-pm objects restore meter --cluster edge-1 --from-backup before-7
+  oprc-pm objects restore meter --cluster edge-1,edge-2 --from-backup before-7 --yes
+  oprc-pm objects restore meter --cluster edge-1 --from-backup "2027-01-02 14:05"
+  oprc-pm objects restore meter alarms --all-clusters --from-backup before-7
+  oprc-pm objects restore meter --cluster edge-1            # follow it again
+  oprc-pm objects restore meter --cluster edge-1 --cancel`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.keys, o.cluster = args, choice.Cluster
@@ -144,7 +144,7 @@ func (p commands) awaitRestore(ctx context.Context, c *client.Client, r model.Ob
 	switch {
 	case err != nil:
 	case r.Mends && r.Step == model.RestoreCanceled && !o.cancel:
-		err = fmt.Errorf("the mend in %s was canceled: %s", cli.Cell(r.Cluster), cli.Cell(r.Message))
+		err = fmt.Errorf("the recovery in %s was canceled: %s", cli.Cell(r.Cluster), cli.Cell(r.Message))
 	case r.Step == model.RestoreDone && isFresh && !r.Mends:
 		err = p.awaitNewClaim(ctx, c, r)
 	case r.Step == model.RestoreCanceled && !o.cancel:
@@ -298,6 +298,6 @@ func (p commands) printRestored(r model.ObjectRestore) {
 		cli.Cell(r.Backup.ID), cli.HumanDuration(r.EndedAt.Sub(r.RequestedAt)), cli.Cell(r.Message))
 	if r.SavedAs != "" {
 		p.Printf("  to undo this: %s --from-backup %s\n", restoreCommand(r.Cluster, r.Deployment), cli.Cell(r.SavedAs))
-		p.Printf("  to take over newer objects, such as sales: oprc-pm objects import %s --cluster %s --from-backup replaced --prefix TEXT\n", shell.Quote(r.Deployment), cli.Cell(r.Cluster))
+		p.Printf("  to bring back objects that were written after the backup: oprc-pm objects import %s --cluster %s --from-backup replaced --prefix TEXT\n", shell.Quote(r.Deployment), cli.Cell(r.Cluster))
 	}
 }

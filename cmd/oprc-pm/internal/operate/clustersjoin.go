@@ -43,8 +43,8 @@ whole Kubernetes, and its admins reach it with oprc-pm clusters kubeconfig. Only
 can join such a site. Replace a token with --token-only, and an agent with clusters upgrade.`,
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
-  oprc-pm clusters join shop-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > shop-1.yaml
-  oprc-pm clusters join shop-1 --replace | kubectl --context shop-1 apply -f -    # a new machine, with its objects
+  oprc-pm clusters join edge-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > edge-1.yaml
+  oprc-pm clusters join edge-1 --replace | kubectl --context edge-1 apply -f -    # a new machine, with its objects
   oprc-pm clusters join edge-1 --token-only | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-1 --revoke`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),

@@ -37,7 +37,7 @@ auth.mode: enforce and HTTPS. It names the first URL of --server.
 The file holds no credential. kubectl runs this command for your token, which goes only to
 the control plane.`,
 		Example: `  oprc-pm clusters kubeconfig > sites.kubeconfig
-  kubectl --kubeconfig sites.kubeconfig --context shop-1 get pods`,
+  kubectl --kubeconfig sites.kubeconfig --context edge-1 get pods`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			token, err := p.Token()

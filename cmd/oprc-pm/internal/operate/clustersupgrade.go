@@ -48,7 +48,7 @@ again at any time. It skips the sites that have the image.
 
 ` + many.WavesHelp + many.Help,
 		Example: `  oprc-pm clusters upgrade --all-clusters
-  oprc-pm clusters upgrade --cluster shop-1 --image registry.example.com/oprc-pm:1.0.0`,
+  oprc-pm clusters upgrade --cluster edge-1 --image registry.example.com/oprc-pm:1.0.0`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.WithClient(func(c *client.Client) error { return p.upgradeAgents(cmd.Context(), c, image, &choice) })

@@ -28,7 +28,7 @@ freezes the clusters. The word previous gives each frozen cluster the window tha
 before. Any other window also ends a freeze, and the command names those clusters.
 get clusters shows each window, and when it next opens.`,
 		Example: `  oprc-pm clusters window "` + model.WindowExample + `" -l country=no
-  oprc-pm clusters window never --cluster shop-1,shop-2
+  oprc-pm clusters window never --cluster edge-1,edge-2
   oprc-pm clusters window previous --all-clusters
   oprc-pm clusters window always --all-clusters`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),

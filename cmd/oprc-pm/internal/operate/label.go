@@ -43,7 +43,7 @@ label that a cluster has already, add --overwrite.
 Deployments select clusters by their labels. The command says which deployments would come to
 a cluster or leave it, and asks if any would leave. It checks all clusters before it changes
 the first. A cluster that is offline gets its labels at once, and follows them when it returns.`,
-		Example: `  oprc-pm label clusters shop-1 shop-2 region=north
+		Example: `  oprc-pm label clusters edge-1 edge-2 region=north
   oprc-pm label clusters -l region=north tier=edge pilot- --overwrite --dry-run
   oprc-pm get clusters -l region=north -o wide`,
 		Args:              cli.UsageArgs(cobra.MinimumNArgs(2)),
@@ -78,7 +78,7 @@ func (o *labelOptions) read(args []string) error {
 		}
 	}
 	if len(resources) == 0 || len(o.set)+len(o.remove) == 0 {
-		return cli.Usagef("name the clusters and the labels, as in: oprc-pm label clusters shop-1 region=north")
+		return cli.Usagef("name the clusters and the labels, as in: oprc-pm label clusters edge-1 region=north")
 	}
 	if at := slices.IndexFunc(o.remove, func(key string) bool { return o.set[key] != "" }); at >= 0 {
 		return cli.Usagef("label %s is both set and removed", o.remove[at])

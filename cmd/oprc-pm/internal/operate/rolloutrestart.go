@@ -59,9 +59,9 @@ The exit code is then 1. The command names frozen clusters, and asks first on a 
   oprc-pm rollout restart Record --functions --wait
 
   oprc-pm rollout restart Record
-  oprc-pm rollout restart till --cluster shop-1
-  oprc-pm rollout restart till -l region=north
-  oprc-pm rollout restart till --all-clusters --if-due --wave 10`
+  oprc-pm rollout restart meter --cluster edge-1
+  oprc-pm rollout restart meter -l region=north
+  oprc-pm rollout restart meter --all-clusters --if-due --wave 10`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case o.choice.IsMany() && len(args) > 1:

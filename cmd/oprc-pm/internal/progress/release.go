@@ -58,7 +58,7 @@ func (rel release) has(key string) bool {
 	return rel.any(func(d model.Deployment) bool { return d.Key == key })
 }
 
-// name returns the subject of messages, as in "deployment/till" or "group shop (stock, till)".
+// name returns the subject of messages, as in "deployment/till" or "group web (stock, till)".
 func (rel release) name() string {
 	if !rel.isGroup() {
 		return "deployment/" + rel[0].Key

@@ -73,7 +73,7 @@ func RolloutNext(d model.Deployment) []string {
 	case r.Phase == model.RolloutRolledBack && !r.AboutToReturn():
 		return []string{"No revision has passed yet, so there is none to go back to. Units that may hold objects stay until you apply another version."}
 	case r.Cause == model.CauseRollbackHindered:
-		return []string{"Apply the former package, or a mended one."}
+		return []string{"Apply the former package, or a fixed one."}
 	case r.Phase == model.RolloutFailed && r.Revision == 1:
 		return []string{"To try it again: " + resume}
 	case r.Phase == model.RolloutFailed:

@@ -69,7 +69,7 @@ the guards of volumes, there are disk-full, disk-was-full, grid-hangs, no-root a
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2
   curl -X PUT 127.0.0.1:8081/sim/faults -d '{"calls":["deploy"],"hang_reply":true}'
   oprc-pm crm-sim --as platform --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig
-  curl -X PUT 127.0.0.1:8081/c/edge-0001/sim/objects/shop.Cart/o1 -d red`,
+  curl -X PUT 127.0.0.1:8081/c/edge-0001/sim/objects/web.Cart/o1 -d red`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.crmSim(cmd.Context(), o) },
 	}

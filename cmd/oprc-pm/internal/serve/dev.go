@@ -77,13 +77,13 @@ With --as platform the clusters simulate the real platform and its Kubernetes: t
 pods, logs, volumes and objects, and answer calls. They run no code. Without it they only
 accept units. A data directory belongs to the kind that made it.
 
---sites adds a chain of simulated shops, and implies --as platform. Each shop is behind a
-real agent. When it first opens, it gets the deployment till, published prices, some
-receipts and a backup; later runs keep your changes to them. The node prints how to cut a
-shop's uplink, and how to take its disk away. A run with fewer sites leaves the others offline.
+--sites adds simulated edge sites behind real agents, and implies --as platform. They run the
+retail example of docs/retail.md: a new site gets the deployment till, published prices, some
+receipts and a backup, and later runs keep your changes to them. The node prints how to cut a
+site's uplink, and how to take its disk away. A run with fewer sites leaves the others offline.
 
 The program has a built-in example. --example applies it. --print-example prints it, so
-that you can edit and apply it; with --sites, it prints the shops' till.`,
+that you can edit and apply it; with --sites, it prints the retail example.`,
 		Example: `  oprc-pm dev --sites 6 --example
   oprc-pm dev --as platform --example
   oprc-pm dev --print-example > echo.yml
@@ -109,7 +109,7 @@ that you can edit and apply it; with --sites, it prints the shops' till.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.as, "as", "", "platform: the clusters behave like the real platform; empty: ideal CRMs")
-	flags.IntVar(&o.sites, "sites", 0, "`NUMBER` of simulated shops behind agents, named shop-1, shop-2 and so on")
+	flags.IntVar(&o.sites, "sites", 0, "`NUMBER` of simulated sites for the retail example, named shop-1, shop-2 and so on")
 	flags.StringVar(&o.DataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
 	flags.StringVar(&o.HTTPAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")

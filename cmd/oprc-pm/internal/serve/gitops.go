@@ -38,8 +38,8 @@ Changes made in other ways are reverted, with an event. A deployment that was ro
 stays rolled back until its resource changes. A pause, a cordon and a drain are kept.
 Deleting a resource deletes its documents, unless the resource has the annotation
 pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled is set.`,
-		Example: `  oprc-pm gitops --namespace shop --kubeconfig ~/.kube/config
-  oprc-pm gitops --namespace shop=retail,mail=office --token-file /run/secrets/token`,
+		Example: `  oprc-pm gitops --namespace web --kubeconfig ~/.kube/config
+  oprc-pm gitops --namespace web=frontend,mail=office --token-file /run/secrets/token`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.gitops(cmd.Context(), o) },
 	})
@@ -59,7 +59,7 @@ func (p commands) gitopsReleaseCommand() *cobra.Command {
 		Long: `Release resources whose deletion waits for oprc-pm gitops, if that no longer runs.
 Their documents stay in the control plane.`,
 		Example: `  oprc-pm gitops release --kubeconfig ~/.kube/config
-  oprc-pm gitops release --namespace shop`,
+  oprc-pm gitops release --namespace web`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			kubernetes, _, done, err := kube.Connect(cfg)

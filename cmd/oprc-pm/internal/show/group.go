@@ -19,7 +19,7 @@ func MembersOf(d model.Deployment) []string {
 	return slices.Compact(keys)
 }
 
-// GroupText names a group and all its members, as in "shop (stock, till)". It is "" if there is no group.
+// GroupText names a group and all its members, as in "web (stock, till)". It is "" if there is no group.
 func GroupText(group string, members []string) string {
 	if group == "" {
 		return ""

@@ -52,7 +52,7 @@ func TakePrintedNames(cmd *cobra.Command) {
 		})
 		singulars := argumentKinds[path]
 		for i := 0; i < len(args) && len(singulars) > 0 && err == nil; i++ {
-			// A file such as deploy/shop.yml stays whole, so that the error can suggest -f.
+			// A file such as deploy/web.yml stays whole, so that the error can suggest -f.
 			if _, missing := os.Stat(args[i]); missing != nil || cmd.Flags().Lookup("filename") == nil {
 				args[i], err = bareName(singulars[min(i, len(singulars)-1)], args[i])
 			}

@@ -25,7 +25,7 @@ have no other unit in that cluster. Running nodes take the unit over at once; ot
 they do so when they start.
 
 Settings are read as in oprc-pm server.`,
-		Example: `  oprc-pm takeover claim shop.Cart cart-k3x9a0bz`,
+		Example: `  oprc-pm takeover claim web.Cart cart-k3x9a0bz`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.takeoverClaim(cmd.Context(), file, args[0], args[1])

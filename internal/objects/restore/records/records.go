@@ -103,7 +103,7 @@ func RequestCommand(last storage.ObjectRestore, next *storage.ObjectRestore, req
 	next.ID = strings.ToLower(rand.Text()[:12])
 	text := fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object"))
 	if next.Mends {
-		text = "the open losses are to be mended"
+		text = "the open losses are to be recovered"
 	}
 	event := NewEvent(next, model.EventNormal, model.ReasonRestoreRequested, text)
 	event.RequestID = requestID
@@ -129,7 +129,7 @@ func Cancel(record *storage.ObjectRestore) (storage.PutObjectRestore, error) {
 func CanceledEvent(record *storage.ObjectRestore, why string) model.Event {
 	what := "the restore of backup " + record.Backup.ID
 	if record.Mends {
-		what = "the mend"
+		what = "the recovery"
 	}
 	return NewEvent(record, model.EventWarning, model.ReasonRestoreCanceled, what+" was canceled: "+why)
 }
