@@ -182,7 +182,7 @@ var causes = []cause{
 	},
 	{
 		level: VerdictWarning, reason: ReasonCallsOverlap,
-		advice: "Rights, a quota or a LimitRange have refused the limit of one core. [Allow it](classes.md#keep-your-data-right), and the next data grid gets it.",
+		advice: "The data grid lacks the CPU limit of one core that keeps calls from overlapping, because rights, a quota or a LimitRange refuse it. [Allow it](classes.md#keep-your-data-right), and the next data grid gets it.",
 		find:   func(u *UnitStatus) string { return textIf(u.Reason == ReasonCallsOverlap, u.Message) },
 	},
 	{
@@ -199,7 +199,7 @@ var causes = []cause{
 	{
 		level: VerdictWarning, reason: ReasonBackupNotSet,
 		find:   notBackedUp(ReasonBackupNotSet, "its deployment is older than the default backups; add "+DefaultBackupLine+" to it"),
-		advice: "A dead disk would lose all objects. Add the printed line to the deployment, because an older one gets no [default backups](objects.md#back-up-on-a-schedule).",
+		advice: "A dead disk would lose all objects. Add the printed line to the deployment, because one from before release 1.0 gets no [default backups](objects.md#back-up-on-a-schedule).",
 	},
 	{
 		level: VerdictWarning, reason: ReasonNoBackupDestination,

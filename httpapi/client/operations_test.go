@@ -344,6 +344,8 @@ var unsaid = map[string]string{
 	"getObject as_text":          "model.Object keeps the bytes of numbers",
 	"offset":                     "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",
+	"listDeployments package": "is package_name", "listRecords package": "likewise",
+	"listClasses package_name": "is package", "listFunctions package_name": "likewise",
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",
 	"Idempotency-Key":        "every write has one",

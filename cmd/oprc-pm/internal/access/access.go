@@ -62,9 +62,9 @@ func (p commands) accessGrantCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "grant ROLE WHO",
 		Short: "Grant a role",
-		Long: `Grant the role viewer, publisher, developer, operator or admin. WHO is token:ID, ISSUER:SUBJECT,
-or group/ISSUER:GROUP for all members of a group. You can't grant a role that has more
-rights than your own. With --project the role applies only in that project.`,
+		Long: `Grant the role viewer, publisher, developer, releaser, operator or admin. WHO is token:ID,
+ISSUER:SUBJECT, or group/ISSUER:GROUP for all members of a group. You can't grant a role that
+has more rights than your own. With --project the role applies only in that project.`,
 		Example: `  oprc-pm access grant developer token:k3v9x2m8q1za
   oprc-pm access grant developer token:k3v9x2m8q1za --project web
   oprc-pm access grant viewer group/corp:staff`,

@@ -63,7 +63,7 @@ auth.grants_file, so that an installation has an admin from its first start.`,
 		})
 	}
 	p.OwnerFlags(cmd)
-	cmd.Flags().StringVar(&role, "role", "", "viewer, publisher, developer, operator or admin")
+	cmd.Flags().StringVar(&role, "role", "", "viewer, publisher, developer, releaser, operator or admin")
 	cmd.Flags().StringVar(&file, "grants-file", "", "write a new `FILE` for auth.grants_file instead of calling a server")
 	cmd.Flags().DurationVar(&lifetime, "ttl", lifetime, "how long the token is valid")
 	cli.FixedCompletion(cmd, "role", "viewer", "publisher", "developer", "operator", "admin")
