@@ -105,6 +105,6 @@ func testARestartStopsAtAFailedCheck(t *testing.T) {
 	code := runOn(t.Context(), networkOf(t.Context()), strings.Fields(restartIfDue+" --wave 3"), strings.NewReader(""), out, &errOut, []string{"OPRC_SERVER=" + s.server})
 	contains(t, result{code: code, err: errOut.String()}.want(t, cli.ExitFailure).err,
 		"s000 fails its check total, as it did before", "s001: its check total fails since the restart", "it does not fit", "not tried: s002")
-	contains(t, s.run(cli.ExitFailure, restartIfDue), "s002: not restarted, because each cluster that is done fails: s000, s001")
+	contains(t, s.run(cli.ExitFailure, restartIfDue), "s002: not restarted, because every cluster that has been changed so far is failing: s000, s001")
 	s.wantGrid("s002", "odgm:old")
 }

@@ -95,7 +95,7 @@ func testAdviceForObjectsLost(t *testing.T) {
 		contains(t, s.run(cli.ExitOK, view), v.Next)
 	}
 	contains(t, s.run(cli.ExitUsage, mendLine), "reaches until", "known again from", "nothing was restored")
-	contains(t, s.follow(cli.ExitOK, v.Next), "the missing entries of 3 objects", "mended: backup")
+	contains(t, s.follow(cli.ExitOK, v.Next), "the missing entries of 3 objects", "recovered: backup")
 	s.wantReceipts("", "r-1 r-2 r-3")
 	contains(t, s.run(cli.ExitOK, "objects export till --cluster s000"), `{"first":1,"second":2}`) // the same shard still serves
 	_, err := takings.ModuleGet("day", "first")

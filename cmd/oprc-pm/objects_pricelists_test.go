@@ -102,7 +102,7 @@ func testTheStockBesidePublishedPrices(t *testing.T) {
 	backUp()
 	contains(t, s.run(cli.ExitConflict, restore+"latest --yes"), "lost its files after backup "+withStock)
 	s.run(cli.ExitOK, "objects export till --cluster s000 --from-backup latest")
-	contains(t, s.run(cli.ExitOK, restore+"lost --yes"), "mended: backup "+withStock)
+	contains(t, s.run(cli.ExitOK, restore+"lost --yes"), "recovered: backup "+withStock)
 	backUp()
 	s.run(cli.ExitOK, restore+"latest --yes")
 	contains(t, s.run(cli.ExitOK, "objects get till p0 --cluster s000"), `"data":5,"stock":40`)
