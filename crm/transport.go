@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/client/pings"
 )
 
 // This file is the only place that creates connections to CRMs.
@@ -35,7 +37,7 @@ func connectTimeout(cfg ClusterConfig) time.Duration { return min(cfg.Timeout, 5
 // It deliberately ignores the environment's proxy settings: a variable that someone set for a tool such as apt must not
 // reroute the control plane's calls.
 func newTransport(cfg ClusterConfig, tlsConfig *tls.Config) *http.Transport {
-	return &http.Transport{
+	return pings.With(&http.Transport{
 		DialContext:         dialHTTP(newDialer(cfg)),
 		TLSClientConfig:     tlsConfig,
 		TLSHandshakeTimeout: connectTimeout(cfg),
@@ -49,7 +51,7 @@ func newTransport(cfg ClusterConfig, tlsConfig *tls.Config) *http.Transport {
 		MaxResponseHeaderBytes: maxHeaderBytes,
 		// A response must not be larger in memory than on the wire.
 		DisableCompression: true,
-	}
+	})
 }
 
 // maxHeaderBytes limits a response's headers, in both protocols.

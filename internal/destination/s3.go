@@ -21,6 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
+	"github.com/oprc/oprc-pm/internal/client/pings"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
@@ -108,14 +109,14 @@ func newTransport(cfg config.S3TLS, dial Dialer) (*http.Transport, error) {
 			return nil, fmt.Errorf("%s holds no certificate", cfg.CACertPath)
 		}
 	}
-	return &http.Transport{
+	return pings.With(&http.Transport{
 		Proxy:       http.ProxyFromEnvironment,
 		DialContext: dial, TLSClientConfig: tlsConfig,
 		TLSHandshakeTimeout: s3Timeout, ResponseHeaderTimeout: 2 * s3Timeout, IdleConnTimeout: s3Timeout,
 		MaxIdleConnsPerHost: 4, ForceAttemptHTTP2: true,
 		// Transparent decompression is off, because a download must return exactly the stored bytes.
 		DisableCompression: true,
-	}, nil
+	}), nil
 }
 
 func (b *bucket) String() string {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/drift"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/config/ownaddr"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -157,7 +159,7 @@ func advertisedHTTP(c config.Config, bound net.Addr) string {
 }
 
 // advertisedHost is the configured name, or else the host that peers use for
-// Raft, or else an address of this machine.
+// Raft, or else the address of this machine that leads to the seeds.
 func advertisedHost(c config.Config) string {
 	if c.Cluster.AdvertiseHost != "" {
 		return c.Cluster.AdvertiseHost
@@ -166,16 +168,7 @@ func advertisedHost(c config.Config) string {
 	if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
 		return host
 	}
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return "127.0.0.1"
-	}
-	for _, addr := range addrs {
-		if ipNet, ok := addr.(*net.IPNet); ok && ipNet.IP.To4() != nil && ipNet.IP.IsPrivate() {
-			return ipNet.IP.String()
-		}
-	}
-	return "127.0.0.1"
+	return ownaddr.Toward(context.Background(), c.Cluster.Join)
 }
 
 // artifactBase returns the base URL from which units fetch WebAssembly modules. It is scripts.artifact_base_url if that

@@ -14,6 +14,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
+	"github.com/oprc/oprc-pm/internal/client/pings"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
@@ -148,7 +149,7 @@ func (s *issuerEndpoint) client() (*http.Client, error) {
 
 // NewClient returns an HTTP client for issuers. It does not follow redirects.
 func NewClient(settings *tls.Config) *http.Client {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := pings.DefaultTransport()
 	transport.TLSClientConfig = settings
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/pings"
 	"github.com/oprc/oprc-pm/internal/gitops"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -128,7 +129,7 @@ func (p commands) lastingClient(project string) (*client.Client, error) {
 	if cfg.Token, err = p.Token(); err != nil {
 		return nil, err
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := pings.DefaultTransport()
 	transport.TLSClientConfig = files
 	file := p.TokenFile
 	if file == "" && strings.TrimSpace(p.Getenv("OPRC_TOKEN")) == "" {
