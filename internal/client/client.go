@@ -21,6 +21,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/client/pings"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -107,7 +108,7 @@ type Client struct {
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, http: cfg.HTTP, endpoints: map[string]endpoint{}, pageBytes: pageBytes, stall: stallTimeout}
 	if c.http == nil {
-		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport := pings.DefaultTransport()
 		transport.MaxIdleConnsPerHost = 64
 		// The servers are usually on a fast, nearby network, where compressing a list would take longer than sending it
 		// uncompressed.
@@ -196,12 +197,10 @@ type Request struct {
 	// AboutServer marks a request with NoRetry that concerns the node which receives it, such as leave.
 	AboutServer bool
 	// AtMostOnce disables retries once the request may have been executed, because a second execution
-	// would give a different response.
+	// would give a different response. A 502 or 503 from a proxy counts as such a case, because the node may have died
+	// in the middle of the request.
 	AtMostOnce bool
-	// runsMethod marks a request that invokes a method of a class, and makes AtMostOnce stricter: a 502 or 503 from a
-	// proxy also counts as an unknown outcome, because the node may have died in the middle of the request. After such
-	// a response, other AtMostOnce requests are retried on the next server, because the proxy has usually forwarded
-	// nothing, and a repetition does little harm.
+	// runsMethod marks a request that invokes a method of a class. It only changes the words of errors.
 	runsMethod bool
 	// onlyReads marks a POST that changes nothing, so that a broken connection is never reported as an unknown outcome.
 	onlyReads bool
@@ -311,9 +310,9 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 	// method failed, the body is the method's payload, and must not be parsed as an error of the API.
 	if (response.StatusCode < 200 || response.StatusCode > 299) && response.Header.Get(model.HeaderCallStatus) == "" {
 		answered := errorFrom(server, response, body)
-		if r.runsMethod && answered.Code == model.CodeUnavailable && !refusedByNode(answered, body) {
+		if r.AtMostOnce && answered.Code == model.CodeUnavailable && !refusedByNode(answered, body) {
 			answered.Code = model.CodeUnknownOutcome
-			answered.Message += " (the method may have run)"
+			answered.Message += mayHaveHappened(r.runsMethod)
 		}
 		return nil, answered
 	}

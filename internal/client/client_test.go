@@ -476,6 +476,21 @@ func TestOrdersAreSentOnce(t *testing.T) {
 	}
 }
 
+// Fault: A node carries out an undo, its answer is lost, and a proxy says 502.
+// Expected: The undo is not sent again, because that would go back two versions.
+func TestAProxysErrorRepeatsNoUndo(t *testing.T) {
+	t.Parallel()
+	var undos atomic.Int32
+	proxy := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		undos.Add(1)
+		http.Error(w, "upstream closed the connection", http.StatusBadGateway)
+	})
+	_, _, err := newClient(t, nil, proxy).UndoPublication(t.Context(), "meter", "tariffs", 0, PublishRequest{})
+	if got := undos.Load(); got != 1 || model.CodeOf(err) != model.CodeUnknownOutcome {
+		t.Errorf("got %d undos and %v, want 1 and an unknown outcome", got, err)
+	}
+}
+
 // Fault: The first of the servers is dead, as after the loss of a leader.
 // Expected: An order goes to the next one, unless it concerns the node that receives it.
 func TestOrdersPassADeadServer(t *testing.T) {

@@ -55,12 +55,18 @@ type UnreachableError struct {
 
 func (e *UnreachableError) Error() string {
 	text := fmt.Sprintf("cannot reach %s: %v", strings.Join(e.Servers, ", "), e.Err)
-	if e.MayHaveArrived && e.runsMethod {
-		text += " (the method may have run)"
-	} else if e.MayHaveArrived {
-		text += " (the change may or may not have been made)"
+	if e.MayHaveArrived {
+		text += mayHaveHappened(e.runsMethod)
 	}
 	return text
+}
+
+// mayHaveHappened returns the end of the message for an unknown outcome.
+func mayHaveHappened(runsMethod bool) string {
+	if runsMethod {
+		return " (the method may have run)"
+	}
+	return " (the change may or may not have been made)"
 }
 
 // Unwrap returns the last failure and a *model.Error for model.CodeOf.

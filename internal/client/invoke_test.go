@@ -60,14 +60,15 @@ func TestACallIsRepeatedOnlyIfItCannotHaveRun(t *testing.T) {
 	}
 }
 
-// Fault: the proxy in front of the first server has no node to send a new token or grant to.
-// Expected: the request goes to the second server, as in release 0.7.
-func TestOnlyCallsStopAtAProxy(t *testing.T) {
+// Fault: A proxy answers 503 to the request for a new token or grant, which its node may have carried out.
+// Expected: The request does not go to the second server.
+func TestNoWriteIsRepeatedAfterAProxysError(t *testing.T) {
 	t.Parallel()
 	client := newClient(t, nil, serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusServiceUnavailable, "no healthy upstream")
-	}), serve(t, func(http.ResponseWriter, *http.Request) {}))
-	if _, err := client.Do(t.Context(), Request{Method: http.MethodPost, Path: "/api/v1/access/grants", AtMostOnce: true}); err != nil {
-		t.Error(err)
+		answer(w, http.StatusServiceUnavailable, "upstream connect error")
+	}), serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the request was repeated") }))
+	_, err := client.Do(t.Context(), Request{Method: http.MethodPost, Path: "/api/v1/access/grants", AtMostOnce: true})
+	if model.CodeOf(err) != model.CodeUnknownOutcome {
+		t.Errorf("got %v, want an unknown outcome", err)
 	}
 }

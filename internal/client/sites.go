@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,9 +17,14 @@ func (c *Client) JoinCluster(ctx context.Context, name string, asked model.JoinR
 	if err != nil {
 		return ticket, err
 	}
+	var listing time.Duration
+	if asked.Replace {
+		listing = model.MaxJoinListingTime
+	}
 	response, err := c.Do(ctx, Request{
 		Method: http.MethodPost, Path: JoinPath("api", "v1", Clusters, name, "agent"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
-		AtMostOnce: !dryRun, // a late first attempt would replace the token of the second
+		ExtraTimeout: listing,
+		AtMostOnce:   !dryRun, // a late first attempt would replace the token of the second
 	})
 	if err != nil {
 		return ticket, err
