@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -325,28 +324,6 @@ func TestLivingNamesakeIsKept(t *testing.T) {
 	})
 	if _, err := c.Node(0).Resolve(c.Config(0).NodeName); model.CodeOf(err) != model.CodeConflict {
 		t.Errorf("resolve a name of two nodes: %v, want a conflict", err)
-	}
-}
-
-// A leader without a majority answers health requests as long as it leads. When there is no leader,
-// the caller learns that in time.
-func TestHealthWithoutLeader(t *testing.T) {
-	t.Parallel()
-	c := testcluster.New(t, 3)
-	leader := c.Leader(t)
-	for _, i := range others(c, leader) {
-		c.Crash(i)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	testcluster.Wait(t, "the leader to step down", func() error {
-		if role := c.Node(leader).Status().Role; role == storage.RoleLeader {
-			return fmt.Errorf("it is %s", role)
-		}
-		return nil
-	})
-	if _, err := c.Node(leader).Health(ctx); model.CodeOf(err) != model.CodeUnavailable {
-		t.Errorf("health without a leader: %v, want unavailable", err)
 	}
 }
 

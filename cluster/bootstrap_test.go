@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/internal/dev/testcluster"
+	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -201,6 +202,10 @@ func TestForeignClusterIsRefused(t *testing.T) {
 		}
 		return nil
 	})
+	waitProblem(t, a, "nodes of another control plane, which keep their own documents: node-1")
+	if err := a.Join(t.Context(), []string{b.GossipAddr()}); model.CodeOf(err) != model.CodeConflict {
+		t.Errorf("join: got %v, want a conflict", err)
+	}
 	c.Forget(i) // it is no replica of the first
 }
 

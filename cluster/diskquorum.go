@@ -18,7 +18,7 @@ import (
 // runDisks monitors the voters' disks on the leader. It refuses writes while the leader or a
 // majority could not store them, and records events about disks that are short of space.
 func (n *Node) runDisks(ctx context.Context, _ uint64) {
-	defer n.disk.refusal.Store(nil)
+	defer n.setRefusal(nil)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	told := make(map[string]diskState)
@@ -56,7 +56,7 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 	} else if before != nil && refusal == nil {
 		n.logger.Info("writes are accepted again")
 	}
-	n.disk.refusal.Store(refusal)
+	n.setRefusal(refusal)
 	n.recordDisks(ctx, disks, told)
 	if to := n.roomier(disks); refusal != nil && to != "" {
 		n.logger.Warn("handing leadership over to a node that has space", "to", n.memberName(to))
@@ -69,6 +69,27 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 		})
 	}
 }
+
+// setRefusal sets the reason for which this leader refuses writes, and lets the followers know whether there is one.
+func (n *Node) setRefusal(refusal *string) {
+	if before := n.disk.refusal.Swap(refusal); (before == nil) != (refusal == nil) {
+		n.tellGossip()
+	}
+}
+
+// writeRefusal returns why the leader refuses writes, as far as this node knows, or "". It does not block.
+func (n *Node) writeRefusal() string {
+	if refusal := n.disk.refusal.Load(); refusal != nil {
+		return strings.TrimSuffix(*refusal, nothingChanged)
+	}
+	if leader, known := n.gossip.member(n.leaderID()); known && leader.RefusesWrites {
+		return "the disks of the leader or of most nodes can't store them; oprc-pm cluster health names those nodes"
+	}
+	return ""
+}
+
+// nothingChanged ends the message with which a write is refused.
+const nothingChanged = "; nothing was changed"
 
 func (n *Node) votersDisks(ctx context.Context) []votersDisk {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
@@ -113,7 +134,7 @@ func refusalOf(disks []votersDisk) *string {
 		return nil
 	}
 	slices.Sort(full)
-	text := why + strings.Join(full, ", ") + "; nothing was changed"
+	text := why + strings.Join(full, ", ") + nothingChanged
 	return &text
 }
 
@@ -147,7 +168,7 @@ func (n *Node) recordDisks(ctx context.Context, disks []votersDisk, told map[str
 			continue
 		}
 		e := model.Event{
-			Type: model.EventAlarm, Kind: model.EventAboutNode, Name: d.name, Reason: "DiskShort",
+			At: time.Now().UTC(), Type: model.EventAlarm, Kind: model.EventAboutNode, Name: d.name, Reason: "DiskShort",
 			Message: fmt.Sprintf("the disk of %s is %s: %d bytes left of %d", d.name, d.State, d.Free, d.Total),
 		}
 		if d.Vanished != "" {

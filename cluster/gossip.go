@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/config/ownaddr"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -37,6 +39,8 @@ type memberMeta struct {
 	HasState bool `json:"s,omitempty"`
 	// Leaving: the node asked to be removed and must not be added again.
 	Leaving bool `json:"l,omitempty"`
+	// RefusesWrites: the node leads, and disks are too full for writes.
+	RefusesWrites bool `json:"w,omitempty"`
 }
 
 // gossip finds the other nodes and reports whether they seem alive. It is only a hint: it never
@@ -163,7 +167,7 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 	} else if cfg.AdvertiseHost != "" {
 		mc.AdvertiseAddr = resolveIP(g.ctx, cfg.AdvertiseHost)
 	} else if ip := net.ParseIP(bind); ip != nil && ip.IsUnspecified() {
-		mc.AdvertiseAddr = privateIP()
+		mc.AdvertiseAddr = ownaddr.Toward(g.ctx, cfg.Join)
 	}
 	ip, final, err := transport.FinalAdvertiseAddr(mc.AdvertiseAddr, mc.AdvertisePort)
 	if err != nil {
@@ -173,7 +177,7 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 	return mc, nil
 }
 
-// resolveIP returns an IP address of host, or "" if it has none right now. Gossip itself only
+// resolveIP returns an IP address of host, preferably of IPv4, or "" if it has none right now. Gossip itself only
 // handles IP addresses.
 func resolveIP(ctx context.Context, host string) string {
 	if host == "" || net.ParseIP(host) != nil {
@@ -181,11 +185,12 @@ func resolveIP(ctx context.Context, host string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupIP(ctx, "ip4", host)
+	ips, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
 	if err != nil || len(ips) == 0 {
 		return ""
 	}
-	return ips[0].String()
+	ipv4 := slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil })
+	return ips[max(0, ipv4)].String()
 }
 
 // firstRejoin is the first delay before the seeds are retried. It is short, so that nodes that

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -24,19 +25,81 @@ const (
 	reasonServerRemoved = "ServerRemoved"
 )
 
-// Health returns the leader's view of the servers. It can be called on any node.
+// healthPatience is how long Health waits for a leader, which is longer than an election takes.
+const healthPatience = 3 * time.Second
+
+// Health returns the leader's view of the servers. It can be called on any node. If no leader answers, it returns this
+// node's own view, because that is when an operator needs it most.
 func (n *Node) Health(ctx context.Context) (storage.ClusterState, error) {
 	ctx, cancel := n.bounded(ctx)
 	defer cancel()
+	asking, stop := context.WithTimeout(ctx, max(healthPatience, 2*n.cfg.ElectionTimeout))
+	defer stop()
 	var state storage.ClusterState
-	b, err := n.askLeader(ctx, frameHealth, nil)
-	if err != nil {
+	b, err := n.askLeader(asking, frameHealth, nil)
+	switch {
+	case err == nil:
+		if err := json.Unmarshal(b, &state); err != nil {
+			return state, fmt.Errorf("decode health: %w", err)
+		}
+	case ctx.Err() != nil:
 		return state, err
+	default:
+		if state, err = n.stateWithoutLeader(ctx); err != nil {
+			return state, err
+		}
 	}
-	if err := json.Unmarshal(b, &state); err != nil {
-		return state, fmt.Errorf("decode health: %w", err)
-	}
+	state.AddProblem(n.foreignMembers())
 	return state, nil
+}
+
+// stateWithoutLeader returns what this node can find out by asking each server itself.
+func (n *Node) stateWithoutLeader(ctx context.Context) (storage.ClusterState, error) {
+	members, err := n.Members(ctx)
+	state := storage.ClusterState{Servers: make([]storage.ServerHealth, 0, len(members))}
+	var silent []string
+	for _, m := range members {
+		state.Servers = append(state.Servers, storage.ServerHealth{
+			ID: m.ID, Name: m.Name, ClusterAddr: m.ClusterAddr, Version: m.Version, Role: m.Role, Voter: m.Voter, Alive: m.Alive,
+			LastContactMS: m.LastContactMS, Reason: cmp.Or(m.Error, "it answers, but no leader does"),
+		})
+		if !m.Alive {
+			state.Servers[len(state.Servers)-1].LastContactMS = -1
+		}
+		if m.Voter {
+			state.Voters++
+		}
+		if m.Voter && !m.Alive {
+			silent = append(silent, cmp.Or(m.Name, m.ID))
+		}
+	}
+	why := n.cfg.NodeName + " reaches no leader"
+	switch {
+	case state.Voters == 0:
+		why += fmt.Sprintf("; it is no member of a control plane yet, and has found %s", model.Counted(len(members)-1, "other node"))
+	case len(silent) > 0:
+		why += fmt.Sprintf("; of %s, it gets no answer from %s", model.Counted(state.Voters, "voter"), model.NameList(silent))
+	}
+	state.AddRefusal(why)
+	return state, err
+}
+
+// foreignMembers explains that gossip has found nodes of another control plane, or returns "". Two control planes never
+// merge, because one of them would lose its documents.
+func (n *Node) foreignMembers() string {
+	own := n.id.clusterID()
+	var names []string
+	for _, m := range n.gossip.alive() {
+		if own != "" && m.ClusterID != "" && m.ClusterID != own {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return fmt.Sprintf("%s has met nodes of another control plane, which keep their own documents: %s. To add them to this one, "+
+		"export what you need from them, stop them, empty their data directories, and start them again", n.cfg.NodeName, model.NameList(names))
 }
 
 // serveHealth handles a health call on the leader.
@@ -71,6 +134,8 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 		return strings.Compare(a.Name+"\x00"+a.ID, b.Name+"\x00"+b.ID)
 	})
 	out.Warnings = append(p.warnings(out.Servers), p.strangersWelcome(out.Servers)...)
+	p.discountFullDisks(&out)
+	out.AddRefusal(p.n.writeRefusal())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range out.Servers {
@@ -79,6 +144,24 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 		}
 	}
 	return out, true
+}
+
+// discountFullDisks marks the servers whose disks are full as unhealthy. Raft still counts their votes, but a majority
+// must have room for a write.
+func (p *pilot) discountFullDisks(state *storage.ClusterState) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range state.Servers {
+		s := &state.Servers[i]
+		if !s.Healthy || p.answers[raft.ServerID(s.ID)].Disk.State != diskFull {
+			continue
+		}
+		state.Healthy, s.Healthy = false, false
+		s.Reason = "its disk is full"
+		if s.Voter {
+			state.FailureTolerance = max(0, state.FailureTolerance-1)
+		}
+	}
 }
 
 // strangersWelcome warns about APIs that give everyone full access, and about nodes whose auth mode

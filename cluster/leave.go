@@ -279,6 +279,9 @@ func (n *Node) Join(_ context.Context, addrs []string) error {
 	if met == 0 {
 		return unavailable(err, "no node was reached at %v", full)
 	}
+	if foreign := n.foreignMembers(); foreign != "" {
+		return model.Errorf(model.CodeConflict, "%s", foreign)
+	}
 	n.logger.Info("met other nodes", "addrs", full, "count", met)
 	if err := n.id.dir.SaveAway(false); err != nil {
 		return unavailable(err, "could not record that this node rejoins its cluster")

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/config/ownaddr"
 )
 
 // Network creates every stream listener and every outgoing stream of a node. It is the one seam for
@@ -28,31 +30,16 @@ func (n *tcpNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return n.dialer.DialContext(ctx, "tcp", addr)
 }
 
-// advertiseAddr returns the address at which peers reach a listener bound to bound. It uses host if
-// set, else the bound host, else a private address of this machine.
-func advertiseAddr(host string, listen string, bound net.Addr) string {
+// advertiseAddr returns the address at which peers reach a listener bound to bound. It uses AdvertiseHost if
+// set, else the bound host, else the address of this machine that leads to the seeds.
+func advertiseAddr(ctx context.Context, cfg Config, bound net.Addr) string {
 	_, port, _ := net.SplitHostPort(bound.String())
+	host := cfg.AdvertiseHost
 	if host == "" {
-		host, _, _ = net.SplitHostPort(listen)
+		host, _, _ = net.SplitHostPort(cfg.ClusterAddr)
 		if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
-			host = privateIP()
+			host = ownaddr.Toward(ctx, cfg.Join)
 		}
 	}
 	return net.JoinHostPort(host, port)
-}
-
-// privateIP returns the first private IPv4 address of this machine, or
-// loopback when there is none.
-func privateIP() string {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return "127.0.0.1"
-	}
-	for _, a := range addrs {
-		ipNet, ok := a.(*net.IPNet)
-		if ok && ipNet.IP.To4() != nil && ipNet.IP.IsPrivate() {
-			return ipNet.IP.String()
-		}
-	}
-	return "127.0.0.1"
 }

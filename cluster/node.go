@@ -350,7 +350,7 @@ func (n *Node) openNetwork() (err error) {
 	if err := n.mux.listen(n.cfg.ClusterAddr); err != nil {
 		return err
 	}
-	n.id.advertise = advertiseAddr(n.cfg.AdvertiseHost, n.cfg.ClusterAddr, n.mux.listener.Addr())
+	n.id.advertise = advertiseAddr(n.ctx, n.cfg, n.mux.listener.Addr())
 	limit := n.cfg.MaxEntryBytes + frameSlack
 	n.client = newRPCClient(n.mux, n.peerAddr, limit, n.cfg.IOTimeout)
 	n.stream = newRaftStream(n.mux)

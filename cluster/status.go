@@ -74,6 +74,7 @@ func (n *Node) Status() storage.Status {
 		st.LeaderHTTPAddr = m.HTTPAddr
 	}
 	st.Ready, st.Reason = n.readiness(st.LeaderID, applied)
+	st.Refusal = n.writeRefusal()
 	if st.Ready {
 		// Once a caller has seen this node ready, it must never see it starting.
 		n.started.Store(true)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -56,7 +57,7 @@ func TestMoveTakesAllAlong(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)
 	about := func(name string) storage.Command {
-		return storage.RecordEvents{Events: []model.Event{{Kind: model.EventAboutDeployment, Name: name, Reason: "Placed"}}}
+		return storage.RecordEvents{Events: []model.Event{{At: time.Unix(1, 0), Kind: model.EventAboutDeployment, Name: name, Reason: "Placed"}}}
 	}
 	for _, c := range []storage.Command{about("shop-dep"), about("bank-dep"), recordPut("shop-dep", 1, running("shop-dep", "east", "u1"))} {
 		s.send(storage.Request{Command: c})

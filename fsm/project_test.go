@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -100,7 +101,7 @@ func TestProjectsStay(t *testing.T) {
 	project("changed by who may do everything", storage.PackageKey("shop-pkg"), "shop")
 	record := recordPut("shop-dep", 1, running("shop-dep", "east", "u1"))
 	record.Observed = &model.DeploymentObserved{ObservedGeneration: 1}
-	record.Events = []model.Event{{Kind: model.EventAboutDeployment, Name: "shop-dep", Reason: "Placed", Message: `,"project":"bank"`}}
+	record.Events = []model.Event{{At: time.Unix(1, 0), Kind: model.EventAboutDeployment, Name: "shop-dep", Reason: "Placed", Message: `,"project":"bank"`}}
 	s.index++
 	_, events, err := s.machine.Apply(s.tree, s.index, 1, []storage.Proposal{{Request: storage.Request{Command: record}, At: noon}})
 	if err != nil {
@@ -117,7 +118,7 @@ func TestProjectsStay(t *testing.T) {
 	}
 	s.send(storage.Request{Command: deployCommand(t, "shop-dep", "bank-pkg", "east")})
 	project("taken over", storage.DeploymentKey("shop-dep"), "bank")
-	s.send(storage.Request{Command: storage.RecordEvents{Events: []model.Event{{Kind: model.EventAboutDeployment, Name: "gone", Reason: "Lost"}}}})
+	s.send(storage.Request{Command: storage.RecordEvents{Events: []model.Event{{At: time.Unix(1, 0), Kind: model.EventAboutDeployment, Name: "gone", Reason: "Lost"}}}})
 	newest, err := storage.DecodeEvents(s.tree, storage.EventQuery{NewestFirst: true, Limit: 2})
 	if err != nil || len(newest) != 2 || newest[0].Project != model.AllProjects || newest[1].Project != "shop" {
 		t.Errorf("got events %+v (%v), want one for who may read everything and one of the shop", newest, err)

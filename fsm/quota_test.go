@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -200,8 +201,8 @@ func TestProjectsAreDeletedEmpty(t *testing.T) {
 	}
 	s.send(in("shop", stateCommand(t, "s", "UP")))
 	s.send(storage.Request{Command: storage.RecordEvents{Events: []model.Event{
-		{Type: model.EventNormal, Kind: model.EventAboutPackage, Name: "shop-pkg", Reason: "Told", Message: "of the shop"},
-		{Type: model.EventNormal, Kind: model.EventAboutPackage, Name: "bank-pkg", Reason: "Told", Message: "of the bank"},
+		{At: time.Unix(1, 0), Type: model.EventNormal, Kind: model.EventAboutPackage, Name: "shop-pkg", Reason: "Told", Message: "of the shop"},
+		{At: time.Unix(1, 0), Type: model.EventNormal, Kind: model.EventAboutPackage, Name: "bank-pkg", Reason: "Told", Message: "of the bank"},
 	}}})
 	remove("1 package, 1 deployment")
 	s.send(in("shop", storage.DeletePackage{Name: "shop-pkg", Cascade: true}))

@@ -58,6 +58,19 @@ func startBroken(t testing.TB, b *brokenStore, config func(*httpapi.Config)) *ap
 	return start(t, options{config: config, deps: func(d *httpapi.Deps) { b.Store, d.Store = d.Store, b }})
 }
 
+// Fault: The node is ready, but writes are refused.
+// Expected: The body of /health says so. Its status stays 200, because it is a liveness probe.
+func TestHealthTellsOfRefusedWrites(t *testing.T) {
+	t.Parallel()
+	a := startBroken(t, &brokenStore{status: func(st storage.Status) storage.Status {
+		st.Refusal = "the disks are full"
+		return st
+	}}, nil)
+	if got := string(a.must(a.get("/health"), 200).body); !strings.Contains(got, `"accepts_writes":false,"why_no_writes":"the disks are full"`) {
+		t.Errorf("got %s", got)
+	}
+}
+
 // Fault: A handler panics.
 // Expected: 500 with the request id; the process goes on.
 func TestPanicIsRecovered(t *testing.T) {

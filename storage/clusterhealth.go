@@ -4,15 +4,32 @@ import "time"
 
 // ClusterState is how the leader sees the servers of the cluster.
 type ClusterState struct {
-	// Healthy is true if every server is healthy.
+	// Healthy is true if every server is healthy, and there are no Problems.
 	Healthy bool `json:"healthy"`
 	// FailureTolerance is how many voters may fail before nothing can be written.
 	FailureTolerance int            `json:"failure_tolerance"`
 	Voters           int            `json:"voters"`
 	Leader           string         `json:"leader"`
 	Servers          []ServerHealth `json:"servers"`
+	// Problems say why the control plane as a whole is not healthy, for example why it takes no writes.
+	Problems []string `json:"problems,omitempty"`
 	// Warnings are problems that an operator should know of, but that make no server unhealthy.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// AddProblem adds a problem, unless it is "".
+func (s *ClusterState) AddProblem(problem string) {
+	if problem != "" {
+		s.Healthy, s.Problems = false, append(s.Problems, problem)
+	}
+}
+
+// AddRefusal adds the reason why the control plane takes no writes, unless it is "".
+func (s *ClusterState) AddRefusal(why string) {
+	if why != "" {
+		s.FailureTolerance = 0
+		s.AddProblem("writes fail: " + why)
+	}
 }
 
 // ServerHealth is one server in a ClusterState.

@@ -167,6 +167,9 @@ const unsequenced = `{"sequence":0,`
 func EncodeEvents(events []model.Event) ([]EncodedEvent, error) {
 	var encoded []EncodedEvent
 	for _, event := range events {
+		if event.At.IsZero() { // no filter by time would ever show it
+			return nil, model.Errorf(model.CodeInvalid, "event %.64q about %s %.64q has no time", event.Reason, event.Kind, event.Name)
+		}
 		event.Sequence = 0
 		event.At = event.At.UTC()
 		document, err := model.EncodeEvent(event)

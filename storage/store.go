@@ -87,6 +87,8 @@ type Status struct {
 	// when it started. Reason says what is missing.
 	Ready  bool
 	Reason string
+	// Refusal says why writes are refused although the node may be ready, or is "".
+	Refusal string `json:",omitempty"`
 }
 
 // Member is one server of the cluster, as any node can report it.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
+	"syscall"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
@@ -44,18 +46,23 @@ func (d *Dir) RebuildRemedy() string {
 	return "move it aside and have it rebuilt from snapshot and log: oprc-pm cluster rebuild --data-dir " + shell.Quote(d.Path)
 }
 
-// Damaged wraps err as damage of a file. A disk that refuses writes and a file that this user may
-// not open are not damage, because moving data aside does not fix them.
+// Damaged wraps err as damage of a file. An error that is not about the file's content is no damage, because moving
+// data aside does not fix it.
 func (d *Dir) Damaged(name string, err error, remedy string) error {
 	var refused *bolt.DiskError
 	var known *DamageError
 	switch {
-	case errors.As(err, &refused) || errors.As(err, &known) || errors.Is(err, os.ErrPermission):
+	case errors.As(err, &refused) || errors.As(err, &known) || isOfTheMachine(err):
 		return err
 	case bolt.Full(err): // only a write can fail this way
 		return bolt.Refused("write", d.File(filepath.FromSlash(name)), err)
 	}
 	return d.damage(name, err, remedy)
+}
+
+// isOfTheMachine reports whether err comes from missing rights, or from a lack of memory or of file handles.
+func isOfTheMachine(err error) bool {
+	return slices.ContainsFunc([]error{os.ErrPermission, syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE}, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 func (d *Dir) damage(name string, err error, remedy string) *DamageError {

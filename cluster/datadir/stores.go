@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/oprc/oprc-pm/cluster/internal/liblog"
+	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
 // Stores are the files that Raft itself writes.
@@ -65,7 +66,8 @@ func openStores(d *Dir, retain int, logger *slog.Logger) (_ *Stores, err error) 
 	d.removeUnfinished(logger)
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(d.File("raft"), retain, liblog.New(logger, "raft-snapshot"))
 	if err != nil {
-		return nil, fmt.Errorf("open snapshot store: %w", err)
+		// The library only makes a folder and a test file here. It drops the type of the error, so mark it as no damage.
+		return nil, bolt.Refused("write", d.File(SnapsDir), fmt.Errorf("open snapshot store: %w", err))
 	}
 	s.Snaps = &tidySnapshots{&sealedSnapshots{snaps, d, logger}, d}
 	if d.fault != nil {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -24,6 +25,28 @@ func openTestStores(t *testing.T, dir, store string) (*Stores, error) {
 	}
 	defer d.Close()
 	return openStores(d, DefaultSnapshotRetain, slog.New(slog.DiscardHandler))
+}
+
+// Fault: The folder for snapshots can't be written, as on a disk without free inodes, or the process lacks file handles.
+// Expected: That is no damage, so nobody is told to move the data aside.
+func TestErrorsOfTheMachineAreNoDamage(t *testing.T) {
+	t.Parallel()
+	d, err := Open(t.Context(), t.TempDir(), Options{LogStore: LogStoreWAL, SegmentBytes: testSegment})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	// The library writes a file of this name to test the folder.
+	if err := os.MkdirAll(filepath.Join(d.File(SnapsDir), "permTest", "in-the-way"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	_, unwritable := openStores(d, DefaultSnapshotRetain, slog.New(slog.DiscardHandler))
+	for _, cause := range []error{unwritable, syscall.ENOSPC, syscall.EMFILE, syscall.ENOMEM} {
+		var damage *DamageError
+		if err := d.Damaged(SnapsDir, cause, ""); cause == nil || errors.As(err, &damage) {
+			t.Errorf("%v: got %v, want an error that is no damage", cause, err)
+		}
+	}
 }
 
 func storeEntries(t *testing.T, s *Stores, first, last uint64) error {

@@ -2,10 +2,12 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -108,6 +110,11 @@ func (l *logins) invoke(ctx context.Context, method string, req, reply any, cc *
 		err := invoke(ctx, method, req, answer, cc, grpc.WaitForReady(false))
 		return answer, err
 	})
+	// The client sends its old token with a login, and etcd 3.4 refuses a login with a token that it has forgotten. An
+	// empty token makes the client drop the old one, and log in again with its next request.
+	if errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -76,6 +77,18 @@ func (s *Store) observe(ctx context.Context, endpoint string) Server {
 		Endpoint: endpoint, Reachable: true, Version: resp.Version, Leader: resp.Header.MemberId == resp.Leader,
 		DBSizeBytes: resp.DbSize, DBInUseBytes: resp.DbSizeInUse, DBQuotaBytes: resp.DbSizeQuota, Alarms: resp.Errors,
 	}
+}
+
+// alarm returns the first alarm that a server has reported, or "". With an alarm, etcd takes no writes.
+func (s *Store) alarm() string {
+	if servers := s.servers.Load(); servers != nil {
+		for _, server := range *servers {
+			if len(server.Alarms) > 0 {
+				return "etcd at " + server.Endpoint + " reports: " + strings.TrimSpace(server.Alarms[0])
+			}
+		}
+	}
+	return ""
 }
 
 // Details describes this node and etcd, without blocking.

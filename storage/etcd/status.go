@@ -54,7 +54,7 @@ func (s *Store) Status() storage.Status {
 		status.Role = storage.RoleLeader
 	}
 	status.Reason = s.notReady()
-	status.Ready = status.Reason == ""
+	status.Ready, status.Refusal = status.Reason == "", s.alarm()
 	return status
 }
 

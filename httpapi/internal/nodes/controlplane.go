@@ -34,7 +34,8 @@ func ControlPlaneHealth(rq web.Request) error {
 		}
 	}
 	caller := web.CallerOf(rq.Ctx)
-	if err != nil || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
+	// Without a leader, the tokens could not be read.
+	if err != nil || len(state.Problems) > 0 || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
 		return rq.AnswerResult(state, err)
 	}
 	expiring, err := identity.ExpiringTokens(ctx, rq.Node.Store, time.Now())
@@ -44,6 +45,9 @@ func ControlPlaneHealth(rq web.Request) error {
 	}
 	return rq.AnswerResult(state, err)
 }
+
+// storePatience is how long the health of the control plane waits for etcd.
+const storePatience = 3 * time.Second
 
 // stateOfNodes returns the health of the control plane's nodes. With Raft storage it asks Raft. With etcd storage no
 // node is a voter, and a single healthy node is enough to do all the work.
@@ -56,9 +60,9 @@ func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, er
 		return admin.Health(ctx)
 	}
 	// The list of members comes from this node's memory, so read the store to verify that etcd answers.
-	if _, err := rq.ViewWithoutHeaders(storage.ReadOptions{}, func(storage.Reader) error { return nil }); err != nil {
-		return storage.ClusterState{}, err
-	}
+	probing, cancel := context.WithTimeout(ctx, storePatience)
+	defer cancel()
+	_, unreadable := rq.Node.Store.View(probing, storage.ReadOptions{}, func(storage.Reader) error { return nil })
 	members, err := rq.Node.Members(ctx)
 	state, healthy := storage.ClusterState{Servers: []storage.ServerHealth{}}, 0
 	for _, m := range members {
@@ -74,6 +78,11 @@ func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, er
 		state.Servers = append(state.Servers, server)
 	}
 	state.Healthy, state.FailureTolerance = healthy == len(members), max(0, healthy-1)
+	if unreadable != nil {
+		state.AddRefusal(unreadable.Error())
+	} else {
+		state.AddRefusal(whyNoWrites(rq.Node.Store.Status()))
+	}
 	return state, err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/observe/telemetry"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 const serviceName = "oprc-pm"
@@ -24,6 +25,18 @@ type healthAnswer struct {
 	Storage   storageHealth `json:"storage"`
 	// Node is the node that responded. The legacy package manager has no such field.
 	Node string `json:"node"`
+	// AcceptsWrites and WhyNoWrites don't affect the status code, because the platform's chart uses that as a liveness
+	// probe, and a restart frees no disk.
+	AcceptsWrites bool   `json:"accepts_writes"`
+	WhyNoWrites   string `json:"why_no_writes,omitempty"`
+}
+
+// whyNoWrites returns why a write to this node would fail, or "".
+func whyNoWrites(st storage.Status) string {
+	if !st.Ready {
+		return cmp.Or(st.Reason, "not ready")
+	}
+	return st.Refusal
 }
 
 type storageHealth struct {
@@ -44,6 +57,8 @@ func Health(rq web.Request) error {
 		Status: "healthy", Service: serviceName, Version: rq.Node.Version, Node: rq.Node.NodeName,
 		Timestamp: time.Now().UTC().Format(time.RFC3339Nano), Storage: storageHealth{Status: "ok"},
 	}
+	answer.WhyNoWrites = whyNoWrites(st)
+	answer.AcceptsWrites = answer.WhyNoWrites == ""
 	code := fasthttp.StatusOK
 	if !st.Ready {
 		code = fasthttp.StatusServiceUnavailable

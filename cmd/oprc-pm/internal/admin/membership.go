@@ -34,7 +34,10 @@ unhealthy. Also show how many voters can fail before writes stop. An admin also 
 which tokens are in their last two weeks. Over etcd, it shows the running nodes, and
 whether etcd answers; use etcdctl endpoint health --cluster for the members of etcd.
 
-The command exits with 1 if a node is unhealthy.`,
+Without a leader, it shows what the node that you ask can find out by itself.
+
+The command exits with 1 if a node is unhealthy, if writes would fail, or if the nodes have
+met nodes of another control plane. It then names the cause.`,
 		Example: `  oprc-pm cluster health
   oprc-pm cluster health -o json`,
 		Args: cli.UsageArgs(cobra.NoArgs),
@@ -66,17 +69,24 @@ func (p commands) printHealth(state storage.ClusterState) {
 		if s.Leaving && why == "" {
 			why = "leaving"
 		}
-		t.Rows = append(t.Rows, []string{s.Name, string(s.Role), cli.YesNo(s.Voter), cli.YesNo(s.Healthy), contact,
-			strconv.FormatUint(s.Lag, 10), cli.Age(p.Now(), &s.StableSince), why, s.ID})
+		lag, since := "", "" // only a leader knows them
+		if !s.StableSince.IsZero() {
+			lag, since = strconv.FormatUint(s.Lag, 10), cli.Age(p.Now(), &s.StableSince)
+		}
+		t.Rows = append(t.Rows, []string{s.Name, string(s.Role), cli.YesNo(s.Voter), cli.YesNo(s.Healthy), contact, lag, since, why, s.ID})
 	}
 	t.Write(p.Out)
-	if state.Voters > 0 {
+	switch {
+	case state.Voters > 0:
 		p.Printf("\n%s, failure tolerance %d\n", model.Counted(state.Voters, "voter"), state.FailureTolerance)
-	} else {
+	case len(state.Problems) == 0:
 		p.Printf("\n%s, failure tolerance %d; their store answers\n", model.Counted(len(state.Servers), "node"), state.FailureTolerance)
 	}
 	for _, warning := range state.Warnings {
 		p.Errorf("warning: %s\n", cli.Message(warning))
+	}
+	for _, problem := range state.Problems {
+		p.Errorf("error: %s\n", cli.Message(problem))
 	}
 }
 
