@@ -146,6 +146,9 @@ const (
 	// ReasonStranded is the reason of ConditionPlanned when the deployment should leave a cluster
 	// but no other cluster is eligible.
 	ReasonStranded = "Stranded"
+	// ReasonRuleBroken is the reason of ConditionPlanned when one of the deployment's clusters no longer satisfies a
+	// required affinity term.
+	ReasonRuleBroken = "RuleBroken"
 	// ReasonAwaitingProbes is the reason of ConditionPlanned when too few clusters are eligible and
 	// some have not been probed yet.
 	ReasonAwaitingProbes = "AwaitingProbes"

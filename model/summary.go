@@ -221,7 +221,8 @@ func (d *Deployment) rolloutNeedsAttention() bool {
 // unmet describes the part of the desired state that the plan does not meet. It returns "" if the
 // plan meets all of it, or may do so once the clusters have been probed.
 func unmet(planned Condition) string {
-	if planned.Reason == ReasonStranded || planned.Status == ConditionFalse && planned.Reason != ReasonAwaitingProbes {
+	isMisplaced := planned.Reason == ReasonStranded || planned.Reason == ReasonRuleBroken
+	if isMisplaced || planned.Status == ConditionFalse && planned.Reason != ReasonAwaitingProbes {
 		return planned.Message
 	}
 	return ""

@@ -33,6 +33,7 @@ type Fleet interface {
 type Inventory interface {
 	plan.Neighbours
 	WaitFor(ctx context.Context, index uint64) error
+	Includes(index uint64) bool
 	Cluster(name string) (inventory.ClusterView, bool)
 	PlanClusters(except string) []plan.Cluster
 	PlanClustersInto(buffer []plan.Cluster, except string) []plan.Cluster

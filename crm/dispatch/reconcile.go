@@ -53,10 +53,21 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if waits, err := r.evaluateReplaced(ctx, g); waits || err != nil {
 		return 0, err
 	}
+	if !r.reservations.reserve(g) {
+		for i := range g {
+			r.planner.forget(g[i].Stored.Deployment.Key)
+		}
+		return afterRefusal, nil
+	}
 	decisions := g.Decide()
 	// If recording fails, the results are kept for the next reconcile.
 	if err := r.records.recordDecisions(ctx, g, decisions); err != nil {
 		return 0, err
+	}
+	for i := range g {
+		member := g[i].Stored.Deployment.Key
+		r.reservations.recorded(member, max(g[i].Stored.Index, r.records.lastIndex(member)))
+		r.wakeNeighbours(&g[i].Stored, &decisions[i])
 	}
 	return r.carryOut(ctx, key, g, decisions, pending)
 }

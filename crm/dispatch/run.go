@@ -22,6 +22,7 @@ type run struct {
 
 	records           *records
 	planner           *planner
+	reservations      *reservations
 	caller            caller
 	pacer             *pacer
 	outages           *outages
@@ -71,6 +72,7 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		dispatcher:        d,
 		records:           &records{scope: s, loaded: map[string][]*storedUnit{}, written: map[string]lastWrite{}},
 		planner:           &planner{scope: s, dispatcher: d, kept: map[string]*cachedPlan{}},
+		reservations:      &reservations{Inventory: d.deps.Inventory, byKey: map[string]*reservation{}},
 		caller:            caller{s},
 		pacer:             &pacer{scope: s, paces: map[string]*pace{}},
 		outages:           &outages{stablePeriod: d.cfg.StablePeriod, byCluster: map[string]*status.Outage{}},
@@ -106,6 +108,7 @@ func (r *run) forget(key string) {
 	r.forgetUnits(key)
 	r.records.forget(key)
 	r.planner.forget(key)
+	r.reservations.forget(key)
 	r.pacer.forget(key)
 	r.searches.forget(key)
 	r.checks.forget(key)

@@ -47,9 +47,16 @@ func classifyClusterChange(c inventory.Change) clusterUpdate {
 		document: c.Before.Spec.ResourceVersion != c.After.Spec.ResourceVersion,
 		returned: usable(c.After.Health) && !usable(c.Before.Health) ||
 			c.After.Health.Status == model.ClusterHealthy && c.Before.Health.Status != model.ClusterHealthy ||
-			c.After.Capabilities().HasKubernetesAccess() && !c.Before.Capabilities().HasKubernetesAccess(),
+			c.After.Capabilities().HasKubernetesAccess() && !c.Before.Capabilities().HasKubernetesAccess() ||
+			hasNewTunnel(c.Before.Health.Agent, c.After.Health.Agent),
 		probed: isUnprobed(c.Before.Health.Reason) && !isUnprobed(c.After.Health.Reason),
 	}
+}
+
+// hasNewTunnel reports whether a site's agent has connected again. If that took only a moment, no probe has seen the
+// site offline. But a new join may have removed the reason for which a unit was refused.
+func hasNewTunnel(before, after *model.AgentStatus) bool {
+	return before != nil && after != nil && after.Connected && !after.Since.Equal(before.Since)
 }
 
 func isUnprobed(reason string) bool { return reason == inventory.ReasonNotProbed }
@@ -121,6 +128,18 @@ func (r *run) runClusters(ctx context.Context) {
 func (r *run) wakeThere(cluster string) {
 	for _, deployment := range r.deps.Inventory.DeploymentsOn(cluster) {
 		r.queue.AddRoutine(deployment)
+	}
+}
+
+// wakeNeighbours queues the deployments with a required term about one that has got or lost a unit. Their term may now
+// hold, or be broken.
+func (r *run) wakeNeighbours(s *decision.Stored, d *decision.Decision) {
+	if len(d.Units) == len(s.Units) && !d.RemoveDeployment {
+		return
+	}
+	for _, rule := range r.deps.Inventory.RulesAbout(s.Deployment.Key, s.Deployment.PackageName+"."+s.Deployment.ClassKey) {
+		r.planner.forget(rule.Deployment)
+		r.queue.AddRoutine(rule.Deployment)
 	}
 }
 

@@ -65,3 +65,18 @@ func TestNewsOfClusters(t *testing.T) {
 		})
 	}
 }
+
+// Fault: A site's unit is refused. The site is joined again so quickly that no probe sees it offline.
+// Expected: The site counts as returned, so the unit is tried again at once.
+func TestANewTunnelIsAReturn(t *testing.T) {
+	t.Parallel()
+	connectedAt := func(second int64) *inventory.ClusterView {
+		agent := &model.AgentStatus{Connected: true, Since: time.Unix(second, 0)}
+		return &inventory.ClusterView{Health: model.ClusterHealth{Status: model.ClusterHealthy, Agent: agent}}
+	}
+	for second, want := range map[int64]bool{1: false, 2: true} {
+		if got := classifyClusterChange(inventory.Change{Before: connectedAt(1), After: connectedAt(second)}).returned; got != want {
+			t.Errorf("connected at %d: returned is %v, want %v", second, got, want)
+		}
+	}
+}

@@ -47,6 +47,13 @@ func (x *records) record(ctx context.Context, w decision.Write) error {
 	return nil
 }
 
+// lastIndex returns the log index of this leader's last command about a deployment, or 0.
+func (x *records) lastIndex(key string) uint64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.written[key].index
+}
+
 // returnTo carries out a rollback: it replaces the document of each deployment in g with an earlier one. The decision
 // to roll back is already recorded, so the next leader carries it out if this one does not. returnTo never overwrites a
 // change that a user made in the meantime.

@@ -8,6 +8,6 @@
 //
 // Run is the only goroutine and the only writer. It changes copy-on-write trees and publishes them
 // as one snapshot through an atomic pointer, so readers hold no lock and their results never
-// change. Memory is bounded by what is stored: one reference for each unit and one class name for
-// each deployment.
+// change. Memory is bounded by what is stored: one reference for each unit and one class name and
+// the required affinity terms for each deployment.
 package inventory

@@ -175,11 +175,12 @@ func put(s *snapshot, kind storage.Kind, key string, document []byte, now time.T
 		}
 		s.setCluster(key, s.entry(key).setHealth(&health, now))
 	case storage.KindDeployment:
-		class, err := classOf(document)
-		if err != nil {
-			return err
+		var d storedPlacement // nothing else is decoded, because observed states change often
+		if err := storage.DecodeFields(document, &d); err != nil {
+			return fmt.Errorf("parse stored deployment: %w", err)
 		}
-		s.setClass(key, class)
+		s.setClass(key, d.Package+"."+d.Class)
+		s.setRules(key, d.rulesOf(key))
 	case storage.KindUnit:
 		unit, err := model.ParseUnit(document)
 		if err != nil {
@@ -204,6 +205,7 @@ func remove(s *snapshot, kind storage.Kind, key string) {
 		s.setCluster(key, clusterEntry{spec: s.entry(key).spec})
 	case storage.KindDeployment:
 		s.setClass(key, "")
+		s.setRules(key, nil)
 	case storage.KindUnit:
 		if deployment, cluster, unit, ok := splitUnit(key); ok {
 			s.dropUnit(deployment, cluster, unit)
@@ -219,17 +221,4 @@ func splitUnit(key string) (deployment, cluster, unit string, ok bool) {
 	}
 	cluster, unit, ok = strings.Cut(rest, "/")
 	return deployment, cluster, unit, ok
-}
-
-// classOf reads PACKAGE.CLASS from a stored deployment. It decodes nothing else, since observed
-// states change often.
-func classOf(document []byte) (string, error) {
-	var names struct {
-		Package string `json:"package_name"`
-		Class   string `json:"class_key"`
-	}
-	if err := storage.DecodeFields(document, &names); err != nil {
-		return "", fmt.Errorf("parse stored deployment: %w", err)
-	}
-	return names.Package + "." + names.Class, nil
 }

@@ -92,10 +92,13 @@ func (i *Inventory) Run(ctx context.Context) error {
 // Ready is closed when the first load is complete.
 func (i *Inventory) Ready() <-chan struct{} { return i.ready }
 
+// Includes reports whether the inventory includes everything up to index.
+func (i *Inventory) Includes(index uint64) bool { return i.included.Load() >= index }
+
 // WaitFor returns once the inventory includes everything up to index and all subscribers have been
 // notified. It fails with unavailable if ctx ends first.
 func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
-	if i.included.Load() >= index {
+	if i.Includes(index) {
 		return nil
 	}
 	// Wait for the store first: the watcher cannot reach the index before the store does.

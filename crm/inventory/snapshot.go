@@ -29,6 +29,10 @@ type snapshot struct {
 	// classUnits counts the units that are not being deleted, by class, cluster and deployment. It
 	// has no zero entries.
 	classUnits *btree.Map[string, int]
+	// rules holds the required affinity terms, by what they refer to and then by their deployment. ownRules holds the
+	// same by deployment.
+	rules    *btree.Map[string, plan.Rule]
+	ownRules *btree.Map[string, []storedRule]
 
 	// base, list and unprobed cache the results for PlanClusters, Clusters and Unprobed. They are computed on first
 	// use, and replaced when their inputs change.
@@ -98,6 +102,8 @@ func newSnapshot() *snapshot {
 		ailing:       btree.NewMap[string, *UnitRef](treeDegree),
 		classes:      btree.NewMap[string, string](treeDegree),
 		classUnits:   btree.NewMap[string, int](treeDegree),
+		rules:        btree.NewMap[string, plan.Rule](treeDegree),
+		ownRules:     btree.NewMap[string, []storedRule](treeDegree),
 		base:         &once[[]plan.Cluster]{},
 		list:         &once[[]ClusterView]{},
 		unprobed:     &once[[]string]{},
@@ -116,6 +122,8 @@ func (s *snapshot) edit() *snapshot {
 		ailing:       s.ailing.Copy(),
 		classes:      s.classes.Copy(),
 		classUnits:   s.classUnits.Copy(),
+		rules:        s.rules.Copy(),
+		ownRules:     s.ownRules.Copy(),
 		base:         s.base,
 		list:         s.list,
 		unprobed:     s.unprobed,

@@ -14,6 +14,11 @@ type term struct {
 	// away marks an anti-affinity term.
 	away     bool
 	required bool
+	// foreign marks the required anti-affinity of another deployment against this one. It keeps this deployment out of
+	// the other's clusters, but is no criterion of its own selection, and so never moves it.
+	foreign bool
+	// circular marks a required affinity to a deployment that requires this one in turn, and runs nowhere.
+	circular bool
 	// weight is how much an optional term counts in a cluster's score, on the same scale as loadWeight, the weight of
 	// the cluster's load.
 	weight   float64
@@ -35,13 +40,14 @@ const (
 	weightPerLoad = 25.0
 )
 
+// requiresThisToo follows the subject of a circular term in a message.
+const requiresThisToo = " requires this deployment too, so neither can go first: remove one of the two rules"
+
 // resolveTerms looks up, for each affinity term, the clusters in which its deployment or class runs. A term about the
 // deployment itself is ignored.
 func (w *work) resolveTerms() terms {
-	if w.d.Placement == nil {
-		return nil
-	}
 	var all terms
+	foreign := w.foreignRules()
 	add := func(list []model.AffinityTerm, away bool) {
 		for _, asked := range list {
 			if asked.Deployment == w.d.Key {
@@ -52,12 +58,54 @@ func (w *work) resolveTerms() terms {
 				t.weight = float64(*asked.Weight) / weightPerLoad
 			}
 			t.about, t.clusters = w.whereabouts(asked)
+			t.circular = t.required && !away && len(t.clusters) == 0 && slices.ContainsFunc(foreign, func(r Rule) bool { return !r.Away && r.Deployment == asked.Deployment })
 			all = append(all, t)
 		}
 	}
-	add(w.d.Placement.Affinity, false)
-	add(w.d.Placement.AntiAffinity, true)
+	if w.d.Placement != nil {
+		add(w.d.Placement.Affinity, false)
+		add(w.d.Placement.AntiAffinity, true)
+	}
+	for _, rule := range foreign {
+		if rule.Away {
+			about, clusters := w.whereabouts(model.AffinityTerm{Deployment: rule.Deployment})
+			all = append(all, term{about: about, clusters: clusters, away: true, required: true, foreign: true})
+		}
+	}
 	return all
+}
+
+// foreignRules returns the required terms of other deployments that bind this one. Only those count whose authors could
+// also change this deployment. Otherwise one team could keep another out of a cluster.
+func (w *work) foreignRules() []Rule {
+	if w.in.Neighbours == nil {
+		return nil
+	}
+	return slices.DeleteFunc(w.in.Neighbours.RulesAbout(w.d.Key, w.d.PackageName+"."+w.d.ClassKey), func(r Rule) bool {
+		return r.Deployment == w.d.Key || r.Project != w.d.Project || w.d.IsProtected() && !r.Protected
+	})
+}
+
+// Admits reports whether the rules that depend on other deployments let in.Deployment get a new unit in each of
+// in.Clusters. Those rules are capacity and required affinity terms. A plan satisfies them, but only for the state from
+// which it was made.
+func Admits(in Input) bool {
+	w := work{in: &in, d: &in.Deployment}
+	all := w.resolveTerms()
+	return !slices.ContainsFunc(in.Clusters, func(c Cluster) bool {
+		return full(&c) || slices.ContainsFunc(all, func(t term) bool { return t.required && !t.holds(c.Name) })
+	})
+}
+
+// brokenRule explains the first required term of the deployment that a selected cluster does not satisfy, or returns "".
+func (w *work) brokenRule() string {
+	for _, p := range w.places {
+		c := &w.clusters[p.cluster]
+		if slices.ContainsFunc(w.terms, func(t term) bool { return t.required && !t.foreign && !t.holds(c.Name) }) {
+			return string(w.appendTerm([]byte("it stays in "+c.Name+", although "), c))
+		}
+	}
+	return ""
 }
 
 func (w *work) whereabouts(asked model.AffinityTerm) (about string, clusters []string) {
@@ -99,9 +147,11 @@ func (t terms) rejectOthers(w *work) {
 func (t terms) requirements() string {
 	var all []string
 	for _, term := range t {
-		if term.required && term.away {
+		switch {
+		case !term.required, term.foreign:
+		case term.away:
 			all = append(all, "not "+term.about)
-		} else if term.required {
+		default:
 			all = append(all, term.about)
 		}
 	}

@@ -45,6 +45,10 @@ func (w *work) appendTerm(dst []byte, c *Cluster) []byte {
 		t := &w.terms[k]
 		switch {
 		case !t.required || t.holds(c.Name):
+		case t.foreign:
+			return append(append(dst, t.about...), " runs there, and its anti-affinity forbids this deployment"...)
+		case t.circular:
+			return append(append(dst, t.about...), requiresThisToo...)
 		case t.away:
 			return append(append(dst, t.about...), " runs there, which the anti-affinity forbids"...)
 		default:

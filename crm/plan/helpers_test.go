@@ -104,6 +104,7 @@ func change(clusters []Cluster, name string, changes ...func(*Cluster)) []Cluste
 type neighbours map[string][]string
 
 func (n neighbours) ClassClusters(class, _ string) []string { return n["class "+class] }
+func (n neighbours) RulesAbout(_, _ string) []Rule          { return nil }
 func (n neighbours) DeploymentClusters(deployment string) []string {
 	return n["deployment "+deployment]
 }

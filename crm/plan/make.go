@@ -84,7 +84,7 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	shortfall, needsAccess := w.shortfall()
 	plan.Stranded = w.stranded
 	plan.StrandedReason = w.whyStays()
-	plan.Shortfall = shortfall
+	plan.Shortfall, plan.BrokenRule = shortfall, w.brokenRule()
 	plan.Requirements = w.requirements()
 	w.explain(&plan)
 	if plan.UnknownWithStandIn = w.stoodIn(plan.UnknownEnvs); w.presentPlaces() == 0 {

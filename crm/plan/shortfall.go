@@ -117,6 +117,9 @@ func (w *work) tally(clusters []int) string {
 			len(list), rejection(reason).brief(len(list) > 1), strings.Join(list[:min(len(list), enough)], ", "), more))
 	}
 	text := strings.Join(parts, ", ")
+	if at := slices.IndexFunc(w.terms, func(t term) bool { return t.circular }); at >= 0 {
+		text += "; " + w.terms[at].about + requiresThisToo
+	}
 	if lacking := names[rejectedNoAccess]; len(lacking) > 0 {
 		text += "; " + accessWay(lacking[0], w.clusters[w.find(lacking[0])].Capabilities)
 	}

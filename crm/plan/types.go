@@ -92,6 +92,17 @@ type Neighbours interface {
 	// DeploymentClusters returns the clusters with a unit of a deployment,
 	// sorted.
 	DeploymentClusters(deployment string) []string
+	// RulesAbout returns the required terms that refer to a deployment or to its class (PACKAGE.CLASS).
+	RulesAbout(deployment, class string) []Rule
+}
+
+// Rule is a required affinity term, as the deployment that it refers to sees it.
+type Rule struct {
+	// Deployment has the term, and Project and Protected are that deployment's.
+	Deployment, Project string
+	Protected           bool
+	// Away marks an anti-affinity term.
+	Away bool
 }
 
 // Policy holds the operator's planning defaults for settings that deployments leave out.
@@ -136,6 +147,9 @@ type Plan struct {
 	Stranded []string
 	// StrandedReason explains why the deployment cannot leave the Stranded clusters.
 	StrandedReason string
+	// BrokenRule explains a required affinity term that a selected cluster no longer satisfies, or is empty. The
+	// deployment stays there, because it does not follow other deployments around.
+	BrokenRule string
 	// Shortfall explains why fewer clusters were selected than needed. It is empty if there are
 	// enough.
 	Shortfall    string

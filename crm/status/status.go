@@ -100,6 +100,8 @@ func (o observer) planned() model.Condition {
 		return verdict(kind, model.ConditionFalse, plan.ReasonNoFit, "%s", p.Shortfall)
 	case len(p.Stranded)+len(o.Desired.Stuck) > 0:
 		return verdict(kind, model.ConditionTrue, model.ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.Desired.StrandedClusters()))
+	case p.BrokenRule != "":
+		return verdict(kind, model.ConditionTrue, model.ReasonRuleBroken, "%s", p.BrokenRule)
 	}
 	clusters, each := o.Desired.Selected(), "each of "
 	if len(clusters) == 1 {
