@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -365,6 +366,26 @@ func TestWatchEndsWithShutdown(t *testing.T) {
 			t.Error("something follows the final event")
 		}
 	}
+}
+
+// Fault: A node loses its leader, and so hears of no changes.
+// Expected: Its streams end with the index to go on from, and new ones are refused.
+func TestWatchEndsWithoutALeader(t *testing.T) {
+	t.Parallel()
+	var isCutOff atomic.Bool
+	a := startBroken(t, &brokenStore{status: func(st storage.Status) storage.Status {
+		if isCutOff.Load() {
+			st.Ready, st.LastContact, st.Reason = false, time.Minute, "no leader"
+		}
+		return st
+	}}, nil)
+	a.must(a.putPackage("p"), 201)
+	s := a.watch("?since=1")
+	isCutOff.Store(true)
+	if end := s.event(); end.event != "end" || end.data != `{"reason":"no leader","index":1}` {
+		t.Errorf("final event %+v", end)
+	}
+	a.must(a.get("/api/v1/watch"), 503)
 }
 
 func TestWatchEndsWithStore(t *testing.T) {

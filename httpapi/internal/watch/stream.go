@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"strconv"
@@ -22,7 +23,7 @@ import (
 //	: heartbeat 57          while nothing happens; the id advances too
 //	id: 57
 //
-// It ends with "event: end" when the node shuts down, and with "event: error" (data: an error
+// It ends with "event: end" when the node shuts down or is cut off from the leader, and with "event: error" (data: an error
 // object) when the client has fallen behind the retained changes. A client that does not read at
 // all is disconnected.
 //
@@ -57,6 +58,18 @@ var (
 	errClientGone = errors.New("client closed the stream")
 	errSlowClient = errors.New("client does not read")
 )
+
+// errCutOff ends and refuses streams at a node that hears of no changes, so that clients go on at another node.
+var errCutOff = model.Errorf(model.CodeUnavailable, "this node has no contact with the leader, and would send no changes; watch at another node")
+
+// cutOffAfter is longer than an election, which no client should notice.
+const cutOffAfter = 5 * time.Second
+
+// isCutOff reports whether the node has been without a leader, or without its etcd, for cutOffAfter.
+func isCutOff(node *web.Node) bool {
+	st := node.Store.Status()
+	return !st.Ready && (st.LastContact < 0 || st.LastContact >= cutOffAfter)
+}
 
 // serve runs the stream on the hijacked connection, which it owns until it returns. The connection is closed
 // afterwards.
@@ -137,6 +150,8 @@ func (w *watchStream) run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			// Check for cancellation only here, so that all changes that were available when ctx ended have been sent.
 			return ctx.Err()
+		case isCutOff(w.node):
+			return errCutOff
 		case !time.Now().Before(w.due()):
 			if err := w.allowed.Check(ctx); err != nil {
 				return err
@@ -149,7 +164,7 @@ func (w *watchStream) run(ctx context.Context) error {
 			w.collect(ctx)
 			busy = false
 		default:
-			busy = w.wait(ctx, changed, time.Until(w.due()))
+			busy = w.wait(ctx, changed, min(time.Until(w.due()), cutOffAfter/2))
 		}
 	}
 }
@@ -272,6 +287,11 @@ func (w *watchStream) flush() error {
 	}
 }
 
+// appendEnd adds the last event, with the index from which the client can go on at another node.
+func (w *watchStream) appendEnd(reason string) {
+	w.out.buf = fmt.Appendf(w.out.buf, "event: end\ndata: {\"reason\":%q,\"index\":%d}\n\n", reason, w.index)
+}
+
 // finish tells the client why the stream ends, if the connection still works.
 func (w *watchStream) finish(err, cause error) {
 	var compacted *storage.CompactedError
@@ -283,9 +303,9 @@ func (w *watchStream) finish(err, cause error) {
 	case errors.Is(err, errClientGone), errors.Is(cause, errClientGone):
 		return
 	case errors.Is(cause, web.ErrShutdown):
-		b := append(w.out.buf, `event: end`+"\n"+`data: {"reason":"shutting down","index":`...)
-		b = strconv.AppendUint(b, w.index, 10)
-		w.out.buf = append(b, "}\n\n"...)
+		w.appendEnd("shutting down")
+	case errors.Is(err, errCutOff):
+		w.appendEnd("no leader")
 	default:
 		if errors.As(err, &compacted) {
 			w.node.Counters.SlowWatchDisconnects.Inc()

@@ -133,6 +133,9 @@ func joinKinds(kinds []storage.Kind) string {
 
 // openWatch creates a stream, counts it against the hub's limit on streams, and opens its watcher in the store.
 func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
+	if isCutOff(rq.Node) {
+		return nil, errCutOff
+	}
 	opts.Moves = rq.Node.IsTenant(web.CallerOf(rq.Ctx))
 	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Authorization()}
 	if web.AuthMode(rq) == config.AuthEnforce {

@@ -46,6 +46,8 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		return isOver, at, err
 	}, f.concerns)
 	switch lead := f.last.lead(); {
+	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) && f.last.any(isStartingAgain):
+		return cli.Timeoutf("after %v the rollout of %s is complete, but not all of its units run; oprc-pm get units says why", wait, f.last.name())
 	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver):
 		why := cli.Cell(cmp.Or(lead.Summary().Why, "no reason is given"))
 		if f.last.isGroup() {
@@ -100,7 +102,15 @@ func (f *follower) look(ctx context.Context, index uint64) (isOver bool, _ error
 	if ends, _ := ctx.Deadline(); restsUntil(lead, ends) {
 		return false, giveUpOnWindows(ctx, f.c, f.last)
 	}
-	return revisiontext.RolloutOver(lead), nil
+	// awaitRestart follows a restart of functions, and knows more about it.
+	isAwaited := func(d model.Deployment) bool { return isStartingAgain(d) && len(restarting(ctx, f.c, d)) == 0 }
+	return revisiontext.RolloutOver(lead) && !f.last.any(isAwaited), nil
+}
+
+// isStartingAgain reports whether units of a complete rollout do not run yet, for example on the new machine of a site.
+func isStartingAgain(d model.Deployment) bool {
+	isStarting := d.Condition == model.DeploymentPending || d.Condition == model.DeploymentDeploying
+	return isStarting && d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutComplete && !runs(d)
 }
 
 // awaitsPackage reports whether the leader has yet to act on a change of a deployment's package. That leaves the

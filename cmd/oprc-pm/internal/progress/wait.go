@@ -35,7 +35,7 @@ func WaitRunning(ctx context.Context, env *cli.Env, c *client.Client, applied []
 	if len(applied) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	waiting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(wait, func() { cancel(ErrWaitOver) })
 	defer timer.Stop()
@@ -53,9 +53,12 @@ func WaitRunning(ctx context.Context, env *cli.Env, c *client.Client, applied []
 		r.applied[a.Key] = a
 	}
 	r.live = p.Terminal(p.Err) && len(r.order) <= MaxLive
-	err := r.run(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) {
-		err = cli.Timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
+	err := r.run(waiting)
+	if err != nil && errors.Is(context.Cause(waiting), ErrWaitOver) {
+		var isOver bool
+		if isOver, err = r.lastLook(ctx); !isOver {
+			err = cli.Timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
+		}
 	}
 	if err == nil {
 		r.warn()
@@ -113,14 +116,44 @@ func (r *rollout) reset() {
 
 func (r *rollout) run(ctx context.Context) error {
 	for {
+		began := time.Now()
 		err := r.look(ctx)
 		if err == nil {
-			err = r.follow(ctx)
+			err = r.follow(ctx, time.Since(began))
 		}
-		if model.CodeOf(err) != model.CodeGone {
+		if !errors.Is(err, ErrReadAgain) {
 			return err
 		}
 	}
+}
+
+// lastLookTime limits the last read before a wait gives up.
+const lastLookTime = 3 * time.Second
+
+// lastLook reads the state once more when the time is up, and reports whether it shows an outcome after all.
+func (r *rollout) lastLook(ctx context.Context) (isOver bool, outcome error) {
+	ctx, cancel := context.WithTimeout(ctx, lastLookTime)
+	defer cancel()
+	if r.look(ctx) != nil {
+		return false, nil
+	}
+	isOver, outcome = r.settle(ctx)
+	return isOver && ctx.Err() == nil, outcome
+}
+
+// settle shows what has changed, and returns the outcome if the servers confirm it.
+func (r *rollout) settle(ctx context.Context) (isOver bool, outcome error) {
+	done, err := r.review()
+	switch {
+	case !done:
+		return false, nil
+	case err != nil && r.outdated(ctx, err):
+		return false, nil
+	case err != nil:
+		return true, r.nameOthers(err)
+	}
+	final, err := r.final(ctx)
+	return final || err != nil, err
 }
 
 // look reads the current state; the stream continues from there.
@@ -177,21 +210,13 @@ func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values)
 	return nil
 }
 
-// follow processes changes until the outcome is known.
-func (r *rollout) follow(ctx context.Context) error {
-	stream := r.c.Watch(ctx, r.since, storage.KindDeployment, storage.KindUnit)
+// follow processes changes until the outcome is known. lastRead is how long look has taken.
+func (r *rollout) follow(ctx context.Context, lastRead time.Duration) error {
+	stream := WatchHints(ctx, r.c, r.since, lastRead, storage.KindDeployment, storage.KindUnit)
 	defer stream.Close()
 	for {
-		if done, err := r.review(); done {
-			if err != nil {
-				if !r.outdated(ctx, err) {
-					return r.nameOthers(err)
-				}
-			} else if final, err := r.final(ctx); err != nil {
-				return err
-			} else if final {
-				return nil
-			}
+		if isOver, outcome := r.settle(ctx); isOver {
+			return outcome
 		}
 		if err := r.resting(ctx); err != nil {
 			return err

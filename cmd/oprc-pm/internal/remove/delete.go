@@ -371,6 +371,14 @@ func (d *deletion) left(ctx context.Context, key string) string {
 
 // waitOne waits until a deployment is gone, or is back because it was applied again.
 func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
+	for {
+		if back, err = d.readAndWatch(ctx, key); !errors.Is(err, progress.ErrReadAgain) {
+			return back, err
+		}
+	}
+}
+
+func (d *deletion) readAndWatch(ctx context.Context, key string) (back bool, err error) {
 	raw, meta, err := d.c.GetRaw(ctx, client.APIPath(client.Deployments, key), url.Values{"min_index": {cli.UintText(d.since)}})
 	if client.IsNotFound(err) || err == nil && d.backAgain(raw) {
 		return err == nil, nil
@@ -378,7 +386,7 @@ func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err erro
 	if err != nil {
 		return false, err
 	}
-	stream := d.c.Watch(ctx, meta.Index, storage.KindDeployment)
+	stream := progress.WatchHints(ctx, d.c, meta.Index, 0, storage.KindDeployment)
 	defer stream.Close()
 	for {
 		change, err := stream.Next()
