@@ -84,7 +84,7 @@ func testChangeToAMissingModuleWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, s.run(cli.ExitConflict, "", "rollout undo D"), "revision 1 can't run")
-	s.run(cli.ExitOK, exported, "apply -f -")
+	s.run(cli.ExitOK, exported, "apply -f - --allow stale:shop")
 	contains(t, s.until("describe deployment D", "ModuleMissing"), "what runs goes on: no node has module")
 	s.run(cli.ExitOK, "", "invoke D f --object o")
 	s.run(cli.ExitOK, second, "apply -f - --wait=1m")

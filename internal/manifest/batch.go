@@ -47,6 +47,8 @@ type Document struct {
 	// Generation, if not 0, is a precondition: the stored document must have this generation, unless the batch leaves
 	// it unchanged.
 	Generation uint64 `json:"generation,omitempty"`
+	// Printed is set if the user's file is a copy of the stored document. A stale copy is a likely mistake.
+	Printed model.Printed `json:"printed,omitzero"`
 	// TakeOver stores a deployment even if it belongs to another package.
 	TakeOver bool `json:"take_over,omitempty"`
 }

@@ -21,6 +21,8 @@ const (
 	MistakeRolledBack = "rolled-back"
 	MistakeCollection = "collection"
 	MistakeMemory     = "memory"
+	// MistakeStale is a document that was printed by get before somebody else changed it.
+	MistakeStale = "stale"
 	// The three ways in which an apply without --version may surprise its author.
 	MistakeFollowers = "followers"
 	MistakePinned    = "pinned"

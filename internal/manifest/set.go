@@ -20,6 +20,8 @@ type Set struct {
 	// UnrunnableDocuments lists the documents with values that no cluster can run. Whether they are accepted depends on
 	// the stored state; see Unrunnable.
 	UnrunnableDocuments []UnrunnableDocument
+	// Printed holds, by KIND/NAME, the documents that are copies of stored ones.
+	Printed map[string]model.Printed
 }
 
 // UnrunnableDocument describes a document with values that no cluster can run.
@@ -49,6 +51,18 @@ func (s *Set) Add(m model.Manifest) {
 	if len(m.Unrunnable) > 0 {
 		s.UnrunnableDocuments = append(s.UnrunnableDocuments, UnrunnableDocumentOf(m))
 	}
+	s.NotePrinted(m.Printed())
+}
+
+// NotePrinted remembers which state of a stored document the one with the KIND/NAME id is a copy of, if it is one.
+func (s *Set) NotePrinted(id string, p model.Printed) {
+	if p.Generation == 0 {
+		return
+	}
+	if s.Printed == nil {
+		s.Printed = map[string]model.Printed{}
+	}
+	s.Printed[id] = p
 }
 
 // UnrunnableDocumentOf collects the values in a document that no cluster can run.

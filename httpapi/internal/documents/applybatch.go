@@ -78,6 +78,7 @@ func (a *applyRequest) addDocument(d manifest.Document) error {
 		m.Unrunnable[i].Path = id + ": " + m.Unrunnable[i].Path
 	}
 	a.Add(m)
+	a.NotePrinted(id, d.Printed)
 	a.functions.Add(m)
 	a.at[id] = objectSource{generation: d.Generation, takeOver: d.TakeOver}
 	return nil

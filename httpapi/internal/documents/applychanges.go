@@ -129,7 +129,7 @@ func (f *prediction) groups() [][]*predictedObject {
 // withPrecondition returns the object's command with the version check that g asks for.
 func (f *predictedObject) withPrecondition(g versionCheck) storage.Command {
 	hasSwitches := f.kind == manifest.KindCluster || f.kind == manifest.KindDeployment
-	if g < checkClustersAndDeployments || g == checkClustersAndDeployments && (!hasSwitches || f.before == 0) {
+	if g < checkClustersAndDeployments || g == checkClustersAndDeployments && (!hasSwitches && !f.isCopy || f.before == 0) {
 		return f.command
 	}
 	mode := storage.Upsert

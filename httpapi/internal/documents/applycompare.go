@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash"
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -45,7 +46,7 @@ func (f *prediction) compare(a *applyRequest, set *manifest.Set, r storage.Reade
 	}
 	if err == nil {
 		err = pins.NoteFollowers(set, func(key string) bool { return !a.isOutside(key) })
-		f.findings = pins.Surprises
+		f.findings = append(f.findings, pins.Surprises...)
 	}
 	for i := 0; i < len(set.RuntimeStates) && err == nil; i++ {
 		err = c.state(set.RuntimeStates[i])
@@ -96,6 +97,8 @@ func finish[T any](c comparison, one predictedObject, stored storedObject, user 
 		return model.Errorf(model.CodeFailedPrecondition, "%s has changed since it was read", one.id())
 	case stored.document == nil:
 		one.outcome = storage.Created
+	default:
+		c.checkFresh(&one)
 	}
 	var err error
 	if one.outcome != storage.Unchanged && (!c.a.isBatch || c.a.Detail == manifest.DetailDiffs) {
@@ -107,6 +110,25 @@ func finish[T any](c comparison, one predictedObject, stored storedObject, user 
 	}
 	c.objects = append(c.objects, one)
 	return err
+}
+
+// checkFresh notes a mistake if an object's text was printed by get before the stored object last changed. Storing it
+// would silently undo that change.
+func (c comparison) checkFresh(one *predictedObject) {
+	var why string
+	read := c.a.Printed[one.id()]
+	switch one.isCopy = read.Generation != 0; {
+	case !one.isCopy:
+		return
+	case !read.CreatedAt.IsZero() && !read.CreatedAt.Equal(one.stamp.CreatedAt):
+		why = "the file is a copy of another " + one.kind + " of this name, which was created at " + read.CreatedAt.UTC().Format(time.RFC3339)
+	case read.Generation != one.stamp.Generation:
+		why = fmt.Sprintf("it has changed since the file was printed: the file has generation %d, and the server %d", read.Generation, one.stamp.Generation)
+	default:
+		return
+	}
+	c.findings = append(c.findings, plans.Finding{Mistake: model.Mistake{Kind: manifest.MistakeStale, Subject: one.name,
+		Message: one.id() + ": " + why + ". Get it again and repeat your change; from a file that you keep, remove generation and created_at"}})
 }
 
 // keepSwitches copies a stored pause, cordon or drain into the only object of set, so that applying a file does not

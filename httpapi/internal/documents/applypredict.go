@@ -27,7 +27,7 @@ type prediction struct {
 	// mistakes are the likely mistakes that checkMistakes has not refused.
 	warnings, groupWarnings, mistakes []model.Problem
 	review                            *plans.Review
-	// findings are the likely mistakes about pins and constraints. notes say why a package does not become the latest.
+	// findings are the likely mistakes about stale files, pins and constraints. notes say why a package does not become the latest.
 	findings []plans.Finding
 	notes    []model.Problem
 	// subjects are the deployments to plan, by key. dependents lists, for each package, its deployments that are not in
@@ -55,6 +55,8 @@ type predictedObject struct {
 	before uint64
 	stamp  storage.Stamp
 	diff   string
+	// isCopy means that the object's text was printed by get, so it must still be fresh when it is stored.
+	isCopy bool
 	// endsRollback is the revision to which a rollback has pinned the stored deployment, if this write removes the pin.
 	endsRollback uint64
 	// deletion is the outcome of a deletion, or "" for other writes. owner is the package of a deployment that is not

@@ -224,11 +224,12 @@ func fill(batch *manifest.Batch, set *LoadedDocuments, from []*bundle) error {
 	slices.SortStableFunc(batch.Deletions, func(a, b manifest.Deletion) int { return cmp.Compare(a.Kind, b.Kind) })
 	for _, ref := range refs {
 		kind := export.Kinds[ref.kind]
-		body, err := set.Text(set.Entries(kind)[ref.at])
+		entry := set.Entries(kind)[ref.at]
+		body, err := set.Text(entry)
 		if err != nil {
 			return err
 		}
-		batch.Documents = append(batch.Documents, manifest.Document{Kind: export.KindName(kind), Body: body})
+		batch.Documents = append(batch.Documents, manifest.Document{Kind: export.KindName(kind), Body: body, Printed: set.printed[export.Label(kind, entry.Name)]})
 	}
 	return nil
 }

@@ -29,6 +29,8 @@ type LoadedDocuments struct {
 	// named holds, by KIND/NAME, the project of each document that names one. projects is the same if the documents go there,
 	// and otherwise nil.
 	named, projects map[string]string
+	// printed holds, by KIND/NAME, the documents that are copies of stored ones.
+	printed map[string]model.Printed
 	// targets are the clusters of the documents.
 	targets manifest.Targets
 	unknown []manifest.UnknownField
@@ -42,7 +44,7 @@ type LoadedDocuments struct {
 }
 
 func newLoadedDocuments() *LoadedDocuments {
-	return &LoadedDocuments{Documents: &export.Documents{}, named: map[string]string{}, isExport: true}
+	return &LoadedDocuments{Documents: &export.Documents{}, named: map[string]string{}, printed: map[string]model.Printed{}, isExport: true}
 }
 
 // LoadDocuments reads and checks what -f names, one document at a time. Unknown fields are
@@ -195,6 +197,9 @@ func (set *LoadedDocuments) add(m model.Manifest) error {
 			err = set.Add(kind, name, needs, slices.Concat([]byte("{"), members, []byte("}")))
 		}
 		errs = append(errs, err)
+	}
+	if id, printed := m.Printed(); id != "" {
+		set.printed[id] = printed
 	}
 	set.Projects = append(set.Projects, m.Projects...)
 	for _, c := range m.Clusters {

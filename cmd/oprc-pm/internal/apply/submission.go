@@ -191,6 +191,7 @@ func (s *submission) send(ctx context.Context, from []*bundle, batch manifest.Ba
 func (s *Manifests) documents() (*LoadedDocuments, error) {
 	set := newLoadedDocuments()
 	set.doubts, set.unknown, set.images, set.modules = s.UnrunnableDocuments, s.unknown, s.images, s.Modules
+	maps.Copy(set.printed, s.Printed)
 	err := set.add(model.Manifest{Clusters: s.Clusters, Versions: s.Versions, Deployments: s.Deployments, RuntimeStates: s.RuntimeStates})
 	for i := 0; i < len(s.Packages) && err == nil; i++ {
 		err = set.add(model.Manifest{Package: &s.Packages[i]})
