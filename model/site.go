@@ -114,6 +114,10 @@ type JoinTicket struct {
 	Restores *[]JoinRestore `json:"restores,omitzero"`
 }
 
+// MaxJoinListingTime limits how long a join that restores objects looks for their backups. It is below the minute
+// after which proxies end a silent request.
+const MaxJoinListingTime = 45 * time.Second
+
 // JoinRestore says what a class on a volume would get on a new machine.
 type JoinRestore struct {
 	Deployment string `json:"deployment"`

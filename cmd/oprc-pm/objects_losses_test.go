@@ -325,6 +325,73 @@ func testANewMachineGetsItsObjectsFirst(t *testing.T) {
 	}
 }
 
+// Fault: A site gets a new machine, on which the unit of a complete rollout takes long to start.
+// Expected: rollout status --wait ends only when that unit runs.
+func TestTheStatusWaitsForANewMachine(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, old := startCollecting(t)
+		old.sell(1)
+		a := s.newMachine(old)
+		a.SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
+		a.start()
+		s.await("get deployments till", "DEPLOYING")
+		s.run(cli.ExitUnavailable, "rollout status till --wait=5s")
+		a.SetFaults(sim.Faults{})
+		s.run(cli.ExitOK, "rollout status till --wait=20m")
+	})
+}
+
+// Fault: A drained site gets a new machine.
+// Expected: The join is refused until the drain has ended, because the drain would cancel the restore.
+func TestAJoinPromisesADrainedSiteNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, old := startCollecting(t)
+		old.sell(1)
+		old.stop()
+		s.await("get clusters s000", model.ClusterUnhealthy)
+		s.run(cli.ExitOK, "drain s000")
+		join := "clusters join s000 --replace --public-url " + s.server
+		contains(t, s.run(cli.ExitConflict, join), "is being drained", "oprc-pm uncordon s000")
+		s.run(cli.ExitOK, "uncordon s000")
+		contains(t, s.run(cli.ExitOK, join), "deployment/till gets its objects until")
+	})
+}
+
+// Fault: While a recovery waits for its offline site, somebody dismisses the loss.
+// Expected: That is refused, and the objects come back.
+func TestALossIsNotDismissedUnderItsRecovery(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, a := startCollecting(t)
+		a.sell(1)
+		a.mount(nil)
+		a.sell(2)
+		s.awaitVerdict("s000", model.ReasonObjectsLost)
+		a.stop()
+		exchange(t, http.MethodPost, s.server+"/api/v1/deployments/till/restores?cluster=s000&backup=lost", "", "")
+		contains(t, s.run(cli.ExitConflict, "objects backups till --dismiss "+s.losses()[0].ID), "are being recovered", "--cancel")
+		a.start()
+		contains(t, s.run(cli.ExitOK, "objects restore till --cluster s000"), "recovered: backup")
+		s.wantReceipts("", "r-1 r-2")
+	})
+}
+
+// Fault: A site is restored twice, so the name replaced no longer means the objects that the first restore replaced.
+// Expected: The second restore names their backup, and so does a use of that name.
+func TestASecondRestoreNamesWhatTheFirstReplaced(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, a := startCollecting(t)
+		a.sell(1)
+		const restore = "objects restore till --cluster s000 --from-backup latest --yes"
+		first := regexp.MustCompile(`replaced objects are in backup ([\w-]+)`).FindStringSubmatch(s.run(cli.ExitOK, restore))
+		if first == nil {
+			t.Fatal("the restore names no backup")
+		}
+		for _, command := range []string{restore, "objects export till --cluster s000 --from-backup replaced"} {
+			contains(t, s.run(cli.ExitOK, command), "an earlier restore has replaced are in backup ", first[1])
+		}
+	})
+}
+
 // Fault: The new machine has no room for a second claim.
 // Expected: The verdict says that the prices wait. Its command lets them go, and the loss stays open.
 func TestAdviceForObjectRestoreStuck(t *testing.T) { inBubble(t, testAdviceForObjectRestoreStuck) }

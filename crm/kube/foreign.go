@@ -75,9 +75,11 @@ var stopsAnyPod = regexp.MustCompile(`no space left on device|failed calling web
 var blamesCPU = regexp.MustCompile(`exceeded quota: .*(limits|requests)\.cpu=|(maximum|minimum) cpu usage|cpu max limit to request ratio`).MatchString
 
 // blamesPressure reports whether the scheduler's message may mean that a pod is kept off a node by a disk or memory
-// pressure taint. Newer Kubernetes releases no longer name the taint, so any untolerated taint counts.
+// pressure taint. Newer Kubernetes releases no longer name the taint, so any untolerated taint counts. But if
+// a node is only too small, the pod has got past that node's taints, and the taint is more likely one that keeps
+// workloads off the machines of Kubernetes itself.
 func blamesPressure(message string) bool {
-	return strings.Contains(message, "-pressure") || strings.Contains(message, "untolerated taint(s)")
+	return strings.Contains(message, "-pressure") || strings.Contains(message, "untolerated taint(s)") && !strings.Contains(message, "Insufficient ")
 }
 
 // These match the messages of the scheduler and the kubelet about a node under disk or memory pressure.

@@ -96,6 +96,7 @@ func TestOnlyAPresentEvictionIsReported(t *testing.T) {
 	t.Parallel()
 	for scheduler, want := range map[string]string{
 		"1 Insufficient cpu.": "",
+		"1 Insufficient cpu, 1 node(s) had untolerated taint(s).":                 "",
 		"1 node(s) had untolerated taint {node.kubernetes.io/unreachable: }.":     "",
 		"1 node(s) had untolerated taint {node.kubernetes.io/memory-pressure: }.": "memory",
 		"1 node(s) had untolerated taint(s).":                                     "disk",

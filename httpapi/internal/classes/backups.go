@@ -281,6 +281,9 @@ func (r *accessibleBackups) choose(ctx context.Context, rq web.Request, id strin
 		return backup.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
 	case id == model.ReplacedBackup:
 		if own = slices.DeleteFunc(own, func(b backup.Backup) bool { return !b.Replaced }); len(own) > 0 {
+			if len(own) > 1 {
+				rq.Warn("replaced is the backup of the last restore only; " + earlierReplacedText(own[1:]))
+			}
 			return backup.NewestIgnoringPins(own)
 		}
 	case time.Until(until) > futureLeeway:
@@ -300,6 +303,16 @@ func (r *accessibleBackups) choose(ctx context.Context, rq web.Request, id strin
 			`2027-01-02T14:05:00+01:00. The command line also takes "2027-01-02 14:05", 14:05 and 2h`, id)
 	}
 	return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+}
+
+// earlierReplacedText names the backups with the objects that earlier restores have replaced. Those objects are in no
+// other backup.
+func earlierReplacedText(earlier []backup.Backup) string {
+	ids := make([]string, len(earlier))
+	for i := range earlier {
+		ids[i] = earlier[i].ID
+	}
+	return "the objects that an earlier restore has replaced are in backup " + model.NameList(ids) + ", which you must name by its id"
 }
 
 // withChanges merges a backup with the later writes that the leader has collected from the site, up to the time until.

@@ -73,8 +73,24 @@ func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	rq.SetAuditCluster(loss.Cluster)
 	rq.SetAuditName(key + "/" + id)
 	if loss.IsOpenLoss() {
+		if err := refuseDuringRecovery(rq, key, loss.Cluster); err != nil {
+			return err
+		}
 		err = rq.Node.ObjectBackups.DismissLoss(rq.Node.Closing, key, loss)
 	}
 	loss.Loss.Closed = true
 	return rq.AnswerResult(records.RedactBackup(loss), err)
+}
+
+// refuseDuringRecovery returns an error if a recovery of a site has not ended. The recovery would find no open loss, and
+// report the dismissed one as recovered.
+func refuseDuringRecovery(rq web.Request, key, cluster string) error {
+	return viewAllProjects(rq, func(view storage.Reader) error {
+		last, err := storage.ReadObjectRestore(view, key, cluster)
+		if err == nil && last.Mends && !last.Step.HasEnded() {
+			err = model.Errorf(model.CodeConflict, "the lost objects of %s are being recovered, so nothing was dismissed; to give them up, first run oprc-pm objects restore %s --cluster %[1]s --cancel",
+				cluster, shell.Quote(key))
+		}
+		return err
+	})
 }

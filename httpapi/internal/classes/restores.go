@@ -107,6 +107,9 @@ func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (bac
 	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss backup.Backup) bool { return loss.ID != b.ID }) {
 		rq.Warn("the site has an open loss that this restore does not recover; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
 	}
+	if earlier := slices.DeleteFunc(r.own(), func(other backup.Backup) bool { return !other.Replaced || other.ID == b.ID }); err == nil && len(earlier) > 0 {
+		rq.Warn("after this restore, " + earlierReplacedText(earlier))
+	}
 	return b, err
 }
 

@@ -30,7 +30,7 @@ func JoinCluster(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	restores, err := planRestores(rq, name, asked)
+	restores, err := planRestores(rq, c, asked)
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,12 @@ package fleet
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
@@ -27,7 +31,8 @@ func (b joinBody) request() model.JoinRequest {
 
 // planRestores lists the deployments that have a volume at a site whose machine is being replaced, each with the time
 // up to which its objects can be restored. It returns nil if the request replaces no machine, or asks to start empty.
-func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]model.JoinRestore, error) {
+func planRestores(rq web.Request, c model.Cluster, asked model.JoinRequest) (*[]model.JoinRestore, error) {
+	cluster := c.Name
 	if asked.Restore && !asked.Replace {
 		return nil, web.InvalidField("restore", "needs replace, because it is for a new machine")
 	}
@@ -49,15 +54,40 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 	}); err != nil {
 		return nil, err
 	}
-	restores := make([]model.JoinRestore, len(subjects))
-	for i := range subjects {
-		until, err := savedUntil(rq, &subjects[i], cluster)
-		if err != nil {
-			return nil, model.Errorf(model.CodeOf(err), "%v; try again, or add --restore=false to start empty", err)
-		}
-		restores[i] = model.JoinRestore{Deployment: subjects[i].Key, Until: until}
+	restores, err := savedOfAll(rq, subjects, cluster)
+	switch {
+	case err != nil:
+		return nil, model.Errorf(model.CodeOf(err), "%v; try again, or add --restore=false to start empty", err)
+	case c.Draining && slices.ContainsFunc(restores, func(r model.JoinRestore) bool { return !r.Until.IsZero() }):
+		return nil, model.Errorf(model.CodeConflict, "cluster %s is being drained, which would cancel the restore of its objects: "+
+			"run oprc-pm uncordon %[1]s first, or add --restore=false to start empty", cluster)
 	}
 	return &restores, nil
+}
+
+// listingsAtOnce is how many deployments a join looks up in the destinations at a time.
+const listingsAtOnce = 16
+
+// savedOfAll returns savedUntil for each deployment. It gives up before the client does, so that the error blames the
+// destination and not the node.
+func savedOfAll(rq web.Request, subjects []backup.Subject, cluster string) ([]model.JoinRestore, error) {
+	ctx, cancel := context.WithTimeout(rq.Node.Closing, model.MaxJoinListingTime)
+	defer cancel()
+	archive, restores := rq.Node.ObjectBackups, make([]model.JoinRestore, len(subjects))
+	var listings errgroup.Group
+	listings.SetLimit(listingsAtOnce)
+	for i := range subjects {
+		listings.Go(func() (err error) {
+			restores[i].Deployment = subjects[i].Key
+			restores[i].Until, err = savedUntil(ctx, archive, &subjects[i], cluster)
+			return err
+		})
+	}
+	err := listings.Wait()
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = model.Errorf(model.CodeFailedPrecondition, "the destination of the backups has not listed them within %v", model.MaxJoinListingTime)
+	}
+	return restores, err
 }
 
 // onVolumesIn returns the deployments that have kept their objects on a volume in a cluster. Each result also
@@ -86,18 +116,18 @@ func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _
 // writes that the leader has collected. It returns the zero time if nothing would be restored. That is also so for a
 // deployment without scheduled backups, or without a guard (the data grid's sidecar that identifies its volume),
 // because the leader then can't detect that objects were lost.
-func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, error) {
+func savedUntil(ctx context.Context, archive *backup.Archive, s *backup.Subject, cluster string) (time.Time, error) {
 	if s.EffectiveBackup() == nil || s.Units[0].VolumeID == "" {
 		return time.Time{}, nil
 	}
-	all, err := rq.Node.ObjectBackups.List(rq.Node.Closing, s.Key, cluster)
+	all, err := archive.List(ctx, s.Key, cluster)
 	all = slices.DeleteFunc(all, func(b backup.Backup) bool {
 		return b.Owner != s.Owner || b.Cluster != cluster || b.Replaced || b.Damaged
 	})
 	if len(all) == 0 {
 		return time.Time{}, err
 	}
-	_ = rq.Node.ObjectBackups.SetChangesUntil(rq.Node.Closing, s.Owner, all) // the time of the backup is a lower bound
+	_ = archive.SetChangesUntil(ctx, s.Owner, all) // the time of the backup is a lower bound
 	if all[0].ChangesUntil.IsZero() {
 		return all[0].CreatedAt, nil
 	}

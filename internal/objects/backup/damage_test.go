@@ -95,6 +95,20 @@ func TestVanishedBackupsAreReported(t *testing.T) {
 	})
 }
 
+// Fault: A bucket is added beside the directory, and the next leader finds it empty.
+// Expected: No backup is said to have vanished.
+func TestANewBucketHasLostNothing(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(2 * day)
+		w.depose()
+		w.Destinations = append(w.Destinations, Destination{Destination: destination.NewDirectory(w.T.TempDir()), SettingName: "backup.s3"})
+		w.elect()
+		w.pass(day)
+		w.warns(model.ReasonObjectBackupVanished, 0)
+	})
+}
+
 // Fault: a pinned backup has lost its receipt, another is dated in the future, and in the end the policy is gone.
 // Expected: retention removes none of them. The one from the future is not the latest.
 func TestWhatRetentionLeavesAlone(t *testing.T) {

@@ -156,8 +156,10 @@ func (k *keeper) read(ctx context.Context) bool {
 	}
 	if k.expected == nil {
 		k.expected = map[int]bool{}
-		for i := range k.deps.Archive.Destinations {
-			k.expected[i] = !s.BackupStatus.At.IsZero()
+		for i, d := range k.deps.Archive.Destinations {
+			// The record does not say which destination has had the backups. A bucket can't be unmounted, so an empty
+			// one beside a directory has just been added.
+			k.expected[i] = !s.BackupStatus.At.IsZero() && (d.Directory != "" || len(k.deps.Archive.Destinations) == 1)
 		}
 	}
 	deadline, known := time.Now().Add(s.grace()), map[string]*series{}

@@ -120,7 +120,7 @@ func TestDoubts(t *testing.T) {
 		list + "Razem;;6,88\na4;Rolls;1": "razem: row 5 has the sum",
 		list + "3;Total;6,88":            "3: row 5 has the sum",
 	}
-	for _, price := range []string{"R$ 1,99", "1 990 Ft", "Rp1.000", "100円", "1,99 лв.", "Rs. 100", "49:-", "S/ 5"} {
+	for _, price := range []string{"R$ 1,99", "1 990 Ft", "Rp1.000", "100円", "1,99 лв.", "Rs. 100", "49:-", "199,- Kč", "49:- kr", "S/ 5"} {
 		wants["id;p\na;"+price] = "may be an amount"
 	}
 	for _, sure := range []string{

@@ -26,7 +26,9 @@ var amount = func() *regexp.Regexp {
 	const (
 		number = `-?\d+(?:[.,'’\p{Zs}]\d+)*`
 		before = `\p{L}{0,3}[\p{Sc}./]+\p{Zs}?` + number + `|\p{L}{1,3}\p{Zs}` + number + `|\p{L}{1,3}\d+[.,]` + number
-		after  = number + `\p{Zs}?(?:\p{L}{1,4}[.\p{Sc}]?|\p{Sc}|[.,:/][-–=])`
+		unit   = `\p{Zs}?(?:\p{L}{1,4}[.\p{Sc}]?|\p{Sc})`
+		// A dash may stand for the cents, as in 199,- Kč.
+		after = number + `(?:` + unit + `|\p{Zs}?[.,:/][-–=](?:` + unit + `)?)`
 	)
 	return regexp.MustCompile(`^(?:` + before + `|` + after + `)$`)
 }()
