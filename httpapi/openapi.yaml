@@ -3107,7 +3107,7 @@ paths:
       operationId: getControlPlaneHealth
       tags: [node]
       summary: "Get the health of the control plane"
-      description: Reports the leader's view of which nodes are healthy and how many nodes can fail before writes stop. Over etcd it lists the running nodes, of which none votes.
+      description: Reports the leader's view of which nodes are healthy and how many nodes can fail before writes stop. Without a leader, it reports what this node knows, with `healthy` false. Over etcd it lists the running nodes, of which none votes.
       responses:
         '200':
           description: The health of the control plane.
@@ -6540,7 +6540,7 @@ components:
             $ref: '#/components/schemas/AffinityTerm'
         anti_affinity:
           type: array
-          description: 'Rules that keep the deployment away from clusters where certain other deployments run, such as `[{deployment: batch, required: true}]`. Only a change to a required rule can move existing units. The deployment does not leave when one of the others arrives later.'
+          description: 'Rules that keep the deployment away from clusters where certain other deployments run, such as `[{deployment: batch, required: true}]`. Only a change to a required rule can move existing units. A required rule also keeps those others out of this deployment''s clusters, if they are in the same project. If one is there all the same, the deployment stays, and its condition `Planned` has the reason `RuleBroken`.'
           x-change: placement
           items:
             $ref: '#/components/schemas/AffinityTerm'
@@ -8233,6 +8233,10 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/ServerHealth'
+        problems:
+          type: array
+          description: "Why the control plane as a whole is not healthy, for example why it takes no writes. Without a leader, `servers` is the view of the node that answers."
+          items: {type: string}
         warnings:
           type: array
           description: "Issues that an operator should know about, but that cause no harm yet."
@@ -8288,6 +8292,8 @@ components:
         version: {type: string}
         timestamp: {type: string, format: date-time}
         node: {type: string}
+        accepts_writes: {type: boolean, description: "False if a write to this node would fail, for example because most disks are full. That alone does not change the status code."}
+        why_no_writes: {type: string, description: "The cause, if `accepts_writes` is false."}
         storage:
           type: object
           properties:

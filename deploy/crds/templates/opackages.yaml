@@ -1176,9 +1176,12 @@ spec:
                           description: 'Rules that keep the deployment away from clusters
                             where certain other deployments run, such as `[{deployment:
                             batch, required: true}]`. Only a change to a required
-                            rule can move existing units. The deployment does not
-                            leave when one of the others arrives later. A change may
-                            move deployments to other clusters.'
+                            rule can move existing units. A required rule also keeps
+                            those others out of this deployment''s clusters, if they
+                            are in the same project. If one is there all the same,
+                            the deployment stays, and its condition `Planned` has
+                            the reason `RuleBroken`. A change may move deployments
+                            to other clusters.'
                           items:
                             properties:
                               class:

@@ -260,7 +260,7 @@ func TestASickNight(t *testing.T) {
 	}
 	b.open(p.url)
 	b.seeRow("Failing", failedSite, "2 deployments not working: SecretMissing")
-	b.seeRow("Behind", failedSite, "sick before the release")
+	b.seeRow("Behind", failedSite, "already failing before the release")
 	b.wait("one failing tile", `document.querySelectorAll(".map .tile.Failing").length === 1`)
 	told := eval[[]string](b, `[...document.querySelectorAll("[aria-label='The last 24 hours'] td.state")].map(cell => cell.innerText.trim())`)
 	if got, want := strings.Join(told, ", "), "Released, Rolled back, Replaced, Rolled back, Released, Behind"; got != want {

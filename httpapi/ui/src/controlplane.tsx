@@ -59,7 +59,7 @@ function Servers({ plane }: { plane: ControlPlane }) {
       <p class={"reason " + (!plane.healthy ? "bad" : plane.failure_tolerance > 0 ? "good" : "busy")}>
         <span>{serversText(plane)}</span> <Lack kind="nodes" />
       </p>
-      {(plane.warnings ?? []).map((text) => (
+      {[...(plane.problems ?? []), ...(plane.warnings ?? [])].map((text) => (
         <p class="note" key={text}>
           <Said text={text} />
         </p>

@@ -114,9 +114,11 @@ function drainNeeds(all: Cluster[], deployments: Summary[]): Need[] {
 function platformNeeds(plane: ControlPlane | ApiError | null, told: Platform | null): Need[] {
   const address = href(["control-plane"]);
   const needs: Need[] = [];
-  if (plane && !(plane instanceof ApiError))
+  if (plane && !(plane instanceof ApiError)) {
+    for (const why of plane.problems ?? []) needs.push({ id: "p/" + why, kind: "Control plane", look: lookOf("Unhealthy"), name: "Nodes", href: address, why });
     for (const s of plane.servers)
       if (!s.healthy) needs.push({ id: "s/" + s.id, kind: "Server", look: lookOf("Unhealthy"), name: s.name || s.id, href: address, why: s.reason || "does not answer" });
+  }
   if (told?.backup.last_error)
     needs.push({ id: "backup", kind: "Control plane", look: lookOf("Warning"), name: "Backups", href: address, why: told.backup.last_error, since: told.backup.failing_since });
   return needs;

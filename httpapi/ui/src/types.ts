@@ -456,6 +456,7 @@ export interface ControlPlane {
   voters: number;
   leader: string;
   servers: Server[];
+  problems?: string[];
   warnings?: string[];
 }
 
