@@ -55,10 +55,10 @@ func operationsPage(api []byte) (string, error) {
 	w := operationsWriter{uses: uses, common: map[string]bool{}}
 	w.WriteString(operationsHead + "\n")
 	for _, tag := range spec.Tags {
-		fmt.Fprintf(&w, "- [%s](#%s): %s\n", capitalized(tag.Name), strings.ReplaceAll(tag.Name, " ", "-"), tag.Description)
+		_, _ = fmt.Fprintf(&w, "- [%s](#%s): %s\n", capitalized(tag.Name), strings.ReplaceAll(tag.Name, " ", "-"), tag.Description)
 	}
 	for _, tag := range spec.Tags {
-		fmt.Fprintf(&w, "\n## %s\n", capitalized(tag.Name))
+		_, _ = fmt.Fprintf(&w, "\n## %s\n", capitalized(tag.Name))
 		for _, op := range byTag[tag.Name] {
 			w.operation(op)
 		}
@@ -77,7 +77,7 @@ type operationsWriter struct {
 }
 
 func (w *operationsWriter) operation(op operation) {
-	fmt.Fprintf(w, "\n### %s\n\n`%s %s` (`%s`)\n\n", op.Summary, op.method, op.path, op.OperationID)
+	_, _ = fmt.Fprintf(w, "\n### %s\n\n`%s %s` (`%s`)\n\n", op.Summary, op.method, op.path, op.OperationID)
 	if op.Description != "" {
 		w.WriteString(strings.TrimSpace(op.Description) + "\n\n")
 	}
@@ -112,7 +112,7 @@ func (w *operationsWriter) parameters(parameters openapi3.Parameters) {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(w, "- [Common parameters](#common-parameters): %s\n", strings.Join(names, ", "))
+		_, _ = fmt.Fprintf(w, "- [Common parameters](#common-parameters): %s\n", strings.Join(names, ", "))
 	}
 }
 
@@ -132,7 +132,7 @@ func (w *operationsWriter) content(label, description string, content openapi3.C
 	w.WriteString(strings.TrimSuffix("- "+label+": "+oneLine(description), ": ") + "\n")
 	if media := content["application/json"]; media != nil && media.Example != nil {
 		text, _ := json.Marshal(media.Example) // it was decoded from YAML with string keys
-		fmt.Fprintf(w, "  ```json\n  %s\n  ```\n", text)
+		_, _ = fmt.Fprintf(w, "  ```json\n  %s\n  ```\n", text)
 	}
 }
 
