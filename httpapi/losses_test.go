@@ -41,6 +41,8 @@ func TestALossIsAsSecretAsItsObjects(t *testing.T) {
 	dismiss := "backups/" + id + "/dismiss"
 	w.send(viewer, "POST", dismiss, "", 403)
 	w.send(w.developer[foreignWord], "POST", dismiss, "", 404)
+	w.send(own, "POST", dismiss, "", 409, "are being recovered")
+	w.send(own, "POST", "restores/cancel", "", 200)
 	w.send(own, "POST", dismiss, "", 200, `"closed":true`)
 	w.send(viewer, "GET", "backups", "", 200, `"closed":true`)
 	hasAll(t, w.audited(), `dismissLoss","name":"`+ownWord+"-d/"+id)

@@ -1313,7 +1313,7 @@ paths:
       operationId: dismissLoss
       tags: [deployments]
       summary: "Close a loss without recovering its objects"
-      description: The site's Warning ends, and the backup stays pinned. The status is 404 unless `id` is that of a backup with `loss`.
+      description: The site's Warning ends, and the backup stays pinned. The status is 404 unless `id` is that of a backup with `loss`, and 409 while a recovery of the site runs.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'

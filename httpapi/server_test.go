@@ -182,7 +182,7 @@ func TestHealthProbes(t *testing.T) {
 		t.Errorf("timestamp: %v", err)
 	}
 	delete(health, "timestamp")
-	want := map[string]any{"status": "healthy", "service": "oprc-pm", "version": "1.2.3-test", "node": "n1", "storage": map[string]any{"status": "ok"}}
+	want := map[string]any{"status": "healthy", "service": "oprc-pm", "version": "1.2.3-test", "node": "n1", "accepts_writes": true, "storage": map[string]any{"status": "ok"}}
 	if diff := cmp.Diff(want, health); diff != "" {
 		t.Errorf("health (-want +got):\n%s", diff)
 	}

@@ -65,7 +65,7 @@ func (w *tenants) fill(who, word string) {
 	w.do(who, "PUT", "/api/v1/runtime-states/"+word+"-s", fmt.Sprintf(`{"key":"%[1]s-s","class_key":"%[1]s","deployment_id":"%[1]s-d"}`, word), 201)
 	record := storage.RecordUnitStatus{
 		Deployment: word + "-d", Generation: 1, Put: []model.UnitStatus{{ID: word + "-u", DeploymentKey: word + "-d", Cluster: "east", UnitCall: model.UnitCall{CRMID: word + "-crm", Message: word}}},
-		Events:   []model.Event{{Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: word + "-d", Cluster: "east", Reason: "Placed", Message: word}},
+		Events:   []model.Event{{At: time.Unix(1, 0), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: word + "-d", Cluster: "east", Reason: "Placed", Message: word}},
 		Revision: &model.Revision{Revision: 1, DeploymentKey: word + "-d", Generation: 1, Cause: word, Deployment: model.Deployment{Key: word + "-d"}},
 	}
 	if _, err := w.store.Apply(w.Context(), storage.Request{Command: record}); err != nil {

@@ -411,7 +411,7 @@ func TestWatchKindsOfOrchestration(t *testing.T) {
 	a.setHealth("edge-1", model.ClusterHealthy, nil)
 	a.putDeployment("d", "shop", "edge-1")
 	a.recordRevision("d", 1, "t", true)
-	a.apply(storage.RecordEvents{Events: []model.Event{{Type: model.EventAlarm, Kind: "cluster", Name: "edge-1", Reason: "FailoverBraked"}}})
+	a.apply(storage.RecordEvents{Events: []model.Event{{At: time.Unix(1, 0), Type: model.EventAlarm, Kind: "cluster", Name: "edge-1", Reason: "FailoverBraked"}}})
 	for kind, key := range map[string]string{
 		"cluster": "edge-1", "cluster_health": "edge-1", "event": "00000000000000000001", "revision": "d/00000000000000000001",
 	} {

@@ -50,13 +50,15 @@ func (s Nodes) List(ctx context.Context) iter.Seq2[Node, error] {
 
 // ControlPlaneHealth is the leader's view of the nodes.
 type ControlPlaneHealth struct {
-	// Healthy is true if every node is healthy.
+	// Healthy is true if every node is healthy, and there are no Problems.
 	Healthy bool `json:"healthy"`
 	// FailureTolerance is how many voters may fail before nothing can be written.
 	FailureTolerance int          `json:"failure_tolerance"`
 	Voters           int          `json:"voters"`
 	Leader           string       `json:"leader"`
 	Servers          []NodeHealth `json:"servers"`
+	// Problems say why the control plane as a whole is not healthy, for example why it takes no writes.
+	Problems []string `json:"problems"`
 	// Warnings are problems that an operator should know about, but that do no harm yet.
 	Warnings []string `json:"warnings"`
 }

@@ -29,6 +29,9 @@ type NodeStatus struct {
 	Timestamp time.Time     `json:"timestamp"`
 	Node      string        `json:"node"`
 	Storage   StorageStatus `json:"storage"`
+	// AcceptsWrites is false if a write to this node would fail, and WhyNoWrites then has the cause.
+	AcceptsWrites bool   `json:"accepts_writes"`
+	WhyNoWrites   string `json:"why_no_writes"`
 }
 
 // StorageStatus is the health of a node's storage.

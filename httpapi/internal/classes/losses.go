@@ -87,7 +87,7 @@ func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 func refuseDuringRecovery(rq web.Request, key, cluster string) error {
 	return viewAllProjects(rq, func(view storage.Reader) error {
 		last, err := storage.ReadObjectRestore(view, key, cluster)
-		if err == nil && last.Mends && !last.Step.HasEnded() {
+		if err == nil && last.Mends && !last.Step.HasEnded() && last.Step != model.RestoreCanceling {
 			err = model.Errorf(model.CodeConflict, "the lost objects of %s are being recovered, so nothing was dismissed; to give them up, first run oprc-pm objects restore %s --cluster %[1]s --cancel",
 				cluster, shell.Quote(key))
 		}

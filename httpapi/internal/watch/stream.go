@@ -150,7 +150,7 @@ func (w *watchStream) run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			// Check for cancellation only here, so that all changes that were available when ctx ended have been sent.
 			return ctx.Err()
-		case isCutOff(w.node):
+		case !busy && isCutOff(w.node):
 			return errCutOff
 		case !time.Now().Before(w.due()):
 			if err := w.allowed.Check(ctx); err != nil {

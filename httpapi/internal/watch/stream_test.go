@@ -61,6 +61,11 @@ func (w *countedWatcher) Look(buf []*storage.Batch) ([]*storage.Batch, uint64, <
 	return w.Watcher.Look(buf)
 }
 
+// readyStore is all that a running stream asks of its store.
+type readyStore struct{ storage.Store }
+
+func (readyStore) Status() storage.Status { return storage.Status{Ready: true} }
+
 // flow is a stream of a history, in a bubble where time passes at once.
 type flow struct {
 	t       *testing.T
@@ -83,6 +88,7 @@ func newFlow(t *testing.T, kinds ...storage.Kind) *flow {
 	}
 	f.watcher = &countedWatcher{Watcher: watcher}
 	node := &web.Node{Config: web.DefaultConfig()}
+	node.Store = readyStore{}
 	node.Counters = &web.Counters{WatchEvents: metrics.NewSet().NewCounter("events")}
 	w := &watchStream{node: node, conn: f.conn, wanted: storage.WatchOptions{Kinds: kinds}, watcher: f.watcher, timer: time.NewTimer(time.Hour)}
 	ctx, stop := context.WithCancel(t.Context())

@@ -111,7 +111,7 @@ func TestInitialRestoreThoughANodeWasLost(t *testing.T) {
 	}
 	fresh := newStore(t, 0)
 	m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
-	lost := model.Event{Type: model.EventAlarm, Kind: model.EventAboutNode, Name: "n3", Reason: "VoterLost"}
+	lost := model.Event{At: time.Unix(1, 0), Type: model.EventAlarm, Kind: model.EventAboutNode, Name: "n3", Reason: "VoterLost"}
 	apply(t, fresh, storage.RecordEvents{Events: []model.Event{lost}})
 	if m.NotReadyReason(t.Context()) == "" {
 		t.Error("the cluster begins without its backup")

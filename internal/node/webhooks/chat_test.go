@@ -171,7 +171,7 @@ func TestLongMessageKeepsTheMostSevere(t *testing.T) {
 	t.Parallel()
 	var events []model.Event
 	for n := range 300 {
-		events = append(events, model.Event{Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: fmt.Sprint("d", n), Reason: "Placed", Message: "placed in a"})
+		events = append(events, model.Event{At: began, Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: fmt.Sprint("d", n), Reason: "Placed", Message: "placed in a"})
 	}
 	got := newChat(t).hears(time.Second, append(events, aboutMember("till", "RolledBack", "given up")))
 	if len(got) != 1 || !strings.HasPrefix(got[0], "Warning: RolledBack") || !strings.Contains(got[0], "get events --since 0") {
