@@ -28,7 +28,8 @@ func suiteStarved() starvedOptions {
 
 func smokeStarved() starvedOptions {
 	o := smokeShops(true).whole
-	o.Clusters = 3
+	// The next probe of a site and its grace period alone take about a minute, so wait as long as the goal allows.
+	o.Clusters, o.Limit = 3, 4*time.Minute
 	return starvedOptions{whole: o, share: 0.5, lasts: time.Second}
 }
 
