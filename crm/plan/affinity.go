@@ -58,7 +58,8 @@ func (w *work) resolveTerms() terms {
 				t.weight = float64(*asked.Weight) / weightPerLoad
 			}
 			t.about, t.clusters = w.whereabouts(asked)
-			t.circular = t.required && !away && len(t.clusters) == 0 && slices.ContainsFunc(foreign, func(r Rule) bool { return !r.Away && r.Deployment == asked.Deployment })
+			awaitsOther := t.required && !away && len(t.clusters) == 0
+			t.circular = awaitsOther && hasAffinityOf(foreign, asked.Deployment)
 			all = append(all, t)
 		}
 	}
@@ -73,6 +74,11 @@ func (w *work) resolveTerms() terms {
 		}
 	}
 	return all
+}
+
+// hasAffinityOf reports whether one of the rules is an affinity term of a deployment.
+func hasAffinityOf(rules []Rule, deployment string) bool {
+	return slices.ContainsFunc(rules, func(r Rule) bool { return !r.Away && r.Deployment == deployment })
 }
 
 // foreignRules returns the required terms of other deployments that bind this one. Only those count whose authors could

@@ -129,7 +129,8 @@ func (f *prediction) groups() [][]*predictedObject {
 // withPrecondition returns the object's command with the version check that g asks for.
 func (f *predictedObject) withPrecondition(g versionCheck) storage.Command {
 	hasSwitches := f.kind == manifest.KindCluster || f.kind == manifest.KindDeployment
-	if g < checkClustersAndDeployments || g == checkClustersAndDeployments && (!hasSwitches && !f.isCopy || f.before == 0) {
+	dependsOnStored := f.before != 0 && (hasSwitches || f.isCopy)
+	if g < checkClustersAndDeployments || g == checkClustersAndDeployments && !dependsOnStored {
 		return f.command
 	}
 	mode := storage.Upsert

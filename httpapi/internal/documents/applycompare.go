@@ -117,7 +117,8 @@ func finish[T any](c comparison, one predictedObject, stored storedObject, user 
 func (c comparison) checkFresh(one *predictedObject) {
 	var why string
 	read := c.a.Printed[one.id()]
-	switch one.isCopy = read.Generation != 0; {
+	one.isCopy = read.Generation != 0
+	switch {
 	case !one.isCopy:
 		return
 	case !read.CreatedAt.IsZero() && !read.CreatedAt.Equal(one.stamp.CreatedAt):
