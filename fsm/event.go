@@ -2,10 +2,9 @@ package fsm
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/storage"
 )

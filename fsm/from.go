@@ -2,8 +2,8 @@ package fsm
 
 import (
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"fmt"
-	"github.com/go-json-experiment/json/jsontext"
 	"strconv"
 	"unicode/utf8"
 

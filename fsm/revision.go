@@ -2,9 +2,8 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -1,11 +1,10 @@
 package model
 
 import (
+	jsonv1 "encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // documentOptions defines how documents are written: fields in struct order, map keys sorted, no

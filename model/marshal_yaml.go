@@ -2,12 +2,12 @@ package model
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/oprc/oprc-pm/model/internal/decode"

@@ -2,10 +2,9 @@ package storage
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/oprc/oprc-pm/model"
 )

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 90
     # The gate installs a browser as root on Debian, and its faults need FUSE and network namespaces.
     container:
-      image: golang:1.26
+      image: golang:1.27
       options: --privileged
     strategy:
       fail-fast: false

@@ -319,7 +319,7 @@ func TestExitCodes(t *testing.T) {
 		"completion tcsh":                     {cli.ExitUsage, `error: unexpected "tcsh"; use: oprc-pm completion bash|zsh|fish|powershell`},
 		"version -o xml":                      {cli.ExitUsage, "neither json nor yaml"},
 		"server extra":                        {cli.ExitUsage, `error: unexpected "extra"; use: oprc-pm server`},
-		"get packages --limit many":           {cli.ExitUsage, `invalid argument "many" for "--limit" flag: must be a whole number (see`},
+		"get packages --limit many":           {cli.ExitUsage, `invalid argument "many" for "--limit" flag: must be an integer (see`},
 		"crm-sim --name x --error-rate most":  {cli.ExitUsage, "must be a number"},
 		"server --config /nowhere.yml":        {cli.ExitUsage, "/nowhere.yml"},
 		"server --storage mysql":              {cli.ExitUsage, `storage.type: must be raft, etcd or memory, is "mysql"`},

@@ -52,6 +52,10 @@ func (t *siteTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // CloseIdleConnections has nothing to close. Without it, client-go prints a warning for each site.
 func (*siteTransport) CloseIdleConnections() {}
 
+// CancelRequest has nothing to do, because the request's context ends it. Without it, client-go prints a warning at
+// each timeout.
+func (*siteTransport) CancelRequest(*http.Request) {}
+
 type boundedBody struct {
 	io.ReadCloser
 	bytes, values int

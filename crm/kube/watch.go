@@ -2,15 +2,14 @@ package kube
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	fastjson "encoding/json/v2"
 	"errors"
 	"io"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	fastjson "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"k8s.io/apimachinery/pkg/watch"
 

@@ -80,7 +80,7 @@ func TestOutsideTheCheckout(t *testing.T) {
 	for _, module := range strings.Fields(run(user, "go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".")) {
 		modules[module] = true
 	}
-	for _, known := range []string{"example.org/mine", "github.com/oprc/oprc-pm", "github.com/go-json-experiment/json", "go.yaml.in/yaml/v4", "golang.org/x/text", "github.com/Masterminds/semver/v3"} {
+	for _, known := range []string{"example.org/mine", "github.com/oprc/oprc-pm", "go.yaml.in/yaml/v4", "golang.org/x/text", "github.com/Masterminds/semver/v3"} {
 		delete(modules, known)
 	}
 	if len(modules) > 0 {

@@ -3,15 +3,14 @@ package sim
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	fastjson "encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
-
-	fastjson "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/internal/sim/platform"

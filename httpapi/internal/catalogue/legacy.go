@@ -2,11 +2,11 @@ package catalogue
 
 import (
 	"cmp"
+	jsonv1 "encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"

@@ -1,11 +1,11 @@
 package web
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"strconv"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/storage"

@@ -2,10 +2,10 @@ package web
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 	"sync"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 

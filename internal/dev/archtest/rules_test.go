@@ -228,7 +228,6 @@ var libraries = []library{
 	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm/..."}},
 	{module: "github.com/pelletier/go-toml/v2", rooms: []string{"internal/config"}},
 	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "model/internal/decode", "internal/config"}, inTests: true},
-	{module: "github.com/go-json-experiment/json", rooms: []string{"internal/objects/sheet", "model", "model/internal/decode", "storage", "fsm", "httpapi/internal/...", "crm/kube", "internal/sim"}, inTests: true},
 	{module: "google.golang.org/grpc", rooms: []string{"crm", "crm/crmpb", "crm/kube", "internal/sim", "storage/etcd"}, inTests: true},
 	{module: "google.golang.org/protobuf", rooms: []string{"crm", "crm/gridwire", "crm/crmpb", "crm/kube", "internal/sim", "internal/dev/testotlp"}, inTests: true},
 	{module: "k8s.io/client-go", rooms: []string{"crm/kube", "internal/gitops", "cmd/oprc-pm/internal/jsonpath"}},

@@ -2,10 +2,9 @@ package sheet
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"regexp"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // This file decides the type of each column, and turns cells into values.

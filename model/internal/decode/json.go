@@ -2,11 +2,10 @@ package decode
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // jsonReader reads the JSON documents of an input one after another.

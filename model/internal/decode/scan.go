@@ -1,10 +1,9 @@
 package decode
 
 import (
+	"encoding/json/jsontext"
 	"math/bits"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Scanner reads JSON from left to right. It gives up on any invalid or unusual input, and the

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/oprc/oprc-pm/internal/shell"
 )
@@ -106,25 +108,12 @@ func takenForName(cmd *cobra.Command, args []string) string {
 	return ""
 }
 
-// FlagText rewords a flag error without the names of library functions.
+// FlagText returns the message for a flag error.
 func FlagText(err error) string {
-	text := err.Error()
-	if text == "flag needs an argument: --dry-run" {
+	if missing, is := errors.AsType[*pflag.ValueRequiredError](err); is && missing.GetSpecifiedName() == "dry-run" {
 		return dryRunHint
 	}
-	at := strings.Index(text, ": strconv.Parse")
-	if at < 0 {
-		return text
-	}
-	switch wanted := text[at+len(": strconv.Parse"):]; {
-	case strings.HasSuffix(text, "value out of range"):
-		return text[:at] + ": too large"
-	case strings.HasPrefix(wanted, "Bool"):
-		return text[:at] + ": must be true or false"
-	case strings.HasPrefix(wanted, "Float"):
-		return text[:at] + ": must be a number"
-	}
-	return text[:at] + ": must be a whole number"
+	return err.Error()
 }
 
 // nearestCommands returns the subcommands that are one slip away from a word, or else two.
