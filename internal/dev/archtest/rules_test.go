@@ -139,7 +139,7 @@ var rooms = []room{
 	{path: "cluster/internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
 	{path: "internal/observe/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},
 	{path: "internal/observe/trend", about: "a node's figures of the last hour, and their sum over all nodes", mayImport: []string{"model"}},
-	{path: "internal/observe/tracing", about: "the spans of traces, what is traced, and the way to the collector", mayImport: []string{"internal/config"}},
+	{path: "internal/observe/tracing", about: "the spans of traces, what is traced, and the way to the collector", mayImport: []string{"internal/config", "internal/auth/secretfile", "internal/client/pings"}},
 	{path: "internal/auth/secretfile", about: "certificates and other secrets in files, read when they change, and TLS settings made of them", mayImport: []string{"internal/shell"}},
 	{path: "internal/dev/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},
 	{path: "internal/dev/testetcd", about: "real etcd servers, and a proxy that is in the way, for tests"},

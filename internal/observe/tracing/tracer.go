@@ -52,7 +52,7 @@ func New(cfg Config, logger *slog.Logger, set *metrics.Set) (*Tracer, error) {
 	if err != nil {
 		logger.Warn("cannot use the resource attributes in the environment", "variable", "OTEL_RESOURCE_ATTRIBUTES", "err", err)
 	}
-	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(cfg.Collector))
+	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(cfg.Collector), otlptracehttp.WithHTTPClient(newHTTPClient(logger)))
 	if err != nil {
 		return nil, fmt.Errorf("create the trace exporter for %s: %w", cfg.Collector, err)
 	}
