@@ -9,8 +9,8 @@ import (
 type Destination interface {
 	// String returns a readable name, without credentials.
 	String() string
-	// Put stores a file under name. The callback write must produce exactly size bytes. Either the whole file is
-	// stored, or nothing is.
+	// Put stores a file under name. The callback write must produce exactly size bytes, and is called again if the
+	// upload is repeated. Either the whole file is stored, or nothing is.
 	Put(ctx context.Context, name string, size int64, write func(w io.Writer) error) error
 	// Open opens a stored file for reading.
 	Open(ctx context.Context, name string) (io.ReadCloser, error)

@@ -23,10 +23,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client/pings"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // s3Timeout is how long the client waits for an S3 server that does not respond.
 const s3Timeout = 30 * time.Second
+
+// The S3 library can't repeat an upload that it streams in a single part, so Put does, after twice uploadPause at first.
+const singlePartAttempts, uploadPause = 5, 100 * time.Millisecond
 
 type bucket struct {
 	cfg       config.S3
@@ -34,6 +38,8 @@ type bucket struct {
 	transport *http.Transport
 	options   minio.PutObjectOptions
 	reading   minio.GetObjectOptions
+	// uploadAttempts is 0 where the S3 library repeats each part of an upload by itself.
+	uploadAttempts int
 }
 
 // Dialer connects to an address.
@@ -69,6 +75,9 @@ func NewS3WithDialer(cfg config.S3, dial Dialer) (Destination, error) {
 		// the whole file in memory.
 		SendContentMd5: !s3utils.IsGoogleEndpoint(*endpoint),
 	}}
+	if s3utils.IsGoogleEndpoint(*endpoint) {
+		b.uploadAttempts = singlePartAttempts
+	}
 	switch cfg.Encryption {
 	case "AES256":
 		b.options.ServerSideEncryption = encrypt.NewSSE()
@@ -136,22 +145,9 @@ func (b *bucket) key(name string) string { return path.Join(b.cfg.Prefix, name) 
 // Put streams the upload in parts, if the store supports that. The object appears only when it is
 // complete.
 func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w io.Writer) error) error {
-	r, w := io.Pipe()
-	written := make(chan error, 1)
-	go func() { // ends with the pipe
-		err := write(w)
-		written <- err
-		// If err is nil, the reading end of the pipe gets io.EOF.
-		_ = w.CloseWithError(err)
-	}()
-	_, err := b.client.PutObject(ctx, b.cfg.Bucket, b.key(name), r, size, b.options)
-	if err != nil {
-		_ = r.CloseWithError(err) // pass the error to the writer
-	} else {
-		_ = r.Close()
-	}
-	if werr := <-written; werr != nil && (err == nil || !errors.Is(werr, err)) {
-		err = errors.Join(err, werr)
+	mayPass, err := b.upload(ctx, name, size, write)
+	for attempt := 1; mayPass && attempt < b.uploadAttempts && wait.For(ctx, uploadPause<<attempt); attempt++ {
+		mayPass, err = b.upload(ctx, name, size, write)
 	}
 	if err != nil {
 		return fmt.Errorf("upload backup: %w", err)
@@ -163,6 +159,27 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 		b.abortStale(ctx, b.cfg.Prefix+"/")
 	}
 	return nil
+}
+
+// upload makes one attempt at Put. mayPass reports that the store or the network has failed in a way that another
+// attempt may not meet.
+func (b *bucket) upload(ctx context.Context, name string, size int64, write func(w io.Writer) error) (mayPass bool, _ error) {
+	r, w := io.Pipe()
+	written := make(chan error, 1)
+	go func() { // ends with the pipe
+		err := write(w)
+		written <- err
+		// If err is nil, the reading end of the pipe gets io.EOF.
+		_ = w.CloseWithError(err)
+	}()
+	_, err := b.client.PutObject(ctx, b.cfg.Bucket, b.key(name), r, size, b.options)
+	_ = r.Close() // the S3 library may have closed it already
+	if werr := <-written; werr != nil && (err == nil || !errors.Is(werr, io.ErrClosedPipe)) {
+		return false, werr
+	}
+	status := minio.ToErrorResponse(err).StatusCode
+	isRefusal := status/100 == 4 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests
+	return err != nil && !isRefusal, err
 }
 
 // abortStale aborts old multipart uploads that killed nodes left behind. Their parts are billed, but appear in no

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -86,6 +87,35 @@ func TestLargeUploadToGoogle(t *testing.T) {
 	}
 	if uploads := server.Requests(http.MethodPut); len(uploads) != 1 || uploads[0].ContentLength != size || server.Parts() != 0 {
 		t.Errorf("%d uploads and %d parts, want one of %d bytes", len(uploads), server.Parts(), size)
+	}
+}
+
+// Fault: Google's store answers the first two uploads with 503, or refuses each.
+// Expected: The whole file is sent again after a 503, and not after a refusal.
+func TestAnUploadToGoogleIsRepeated(t *testing.T) {
+	t.Parallel()
+	for status, attempts := range map[int]int{http.StatusServiceUnavailable: 3, http.StatusForbidden: 1} {
+		server := tests3.Start(t)
+		server.Config.Endpoint, server.Config.PathStyle = "https://storage.googleapis.com", false
+		var uploads atomic.Int32
+		server.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			fails := r.Method == http.MethodPut && uploads.Add(1) <= 2
+			if fails {
+				w.WriteHeader(status)
+			}
+			return fails
+		})
+		const size = 1 << 20
+		d := inS3(t, server)
+		err := d.Put(t.Context(), "oprc-c-20260101T000000Z-7.backup", size, func(w io.Writer) error {
+			_, err := w.Write(make([]byte, size))
+			return err
+		})
+		files, _ := d.List(t.Context())
+		isStored := err == nil && len(files) == 1 && files[0].Size == size
+		if int(uploads.Load()) != attempts || isStored != (attempts > 1) {
+			t.Errorf("status %d: got %v and %v after %d uploads, want %d uploads", status, err, files, uploads.Load(), attempts)
+		}
 	}
 }
 

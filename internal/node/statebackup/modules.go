@@ -142,7 +142,7 @@ func (m *Manager) saveModules(ctx context.Context, d destination.Destination, fi
 			}
 			continue
 		}
-		if err := errors.Join(saveModule(ctx, folder, id, size, module), module.Close()); err != nil {
+		if err := errors.Join(m.saveModule(ctx, folder, id, size, module), module.Close()); err != nil {
 			return fmt.Errorf("module %s: %w", id, err)
 		}
 		m.verified[folder.String()+" "+id] = verifiedCopy{size, m.deps.Now()}
@@ -176,10 +176,19 @@ func (m *Manager) isWhole(ctx context.Context, d destination.Destination, f dest
 }
 
 // saveModule writes a module and reads it back. It removes a copy that it could not verify.
-func saveModule(ctx context.Context, folder destination.Destination, id string, size int64, module io.Reader) error {
+func (m *Manager) saveModule(ctx context.Context, folder destination.Destination, id string, size int64, module io.Reader) error {
+	attempts := 0
 	err := folder.Put(ctx, moduleName(id), size, func(w io.Writer) error {
-		_, err := io.Copy(w, module)
-		return err
+		if attempts++; attempts == 1 {
+			_, err := io.Copy(w, module)
+			return err
+		}
+		again, _, err := m.deps.Modules.Open(ctx, id)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(w, again)
+		return errors.Join(err, again.Close())
 	})
 	if err != nil {
 		return err

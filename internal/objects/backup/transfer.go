@@ -48,7 +48,7 @@ func unlessStalled(ctx context.Context, transfer func(ctx context.Context, moved
 }
 
 // put stores a file.
-func (a *Archive) put(ctx context.Context, d Destination, folder, name string, size int64, content io.Reader) error {
+func (a *Archive) put(ctx context.Context, d Destination, folder, name string, size int64, content io.ReaderAt) error {
 	if err := d.probe(ctx); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (a *Archive) put(ctx context.Context, d Destination, folder, name string, s
 			if d.Directory != "" {
 				w = a.withinFreeSpace(d.Directory, w)
 			}
-			_, err := io.Copy(w, io.TeeReader(content, moved))
+			_, err := io.Copy(w, io.TeeReader(io.NewSectionReader(content, 0, size), moved))
 			return err
 		})
 	})
