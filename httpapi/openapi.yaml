@@ -1280,7 +1280,7 @@ paths:
         The node checks the whole backup first, and refuses a damaged one with 409. It also refuses `latest` with 409 and the
         reason `ObjectBackupPinned` while it has under half as many objects as a pinned backup. A merge of changes can take
         minutes. With a header such as `Prefer: wait=10`, the answer comes after those seconds, with 409 and the reason `MergeRuns`.
-        The merge goes on if you repeat the request within half a minute. The same holds for `restoreObjects`.
+        The merge goes on if you repeat the request within half a minute, at any node. The same holds for `restoreObjects`.
         A time within a site's outage gets 409 and the reason `Mistake`, and so does the id of a backup of another site than `cluster`.
       parameters:
         - $ref: '#/components/parameters/allow'
@@ -1480,6 +1480,7 @@ paths:
         Stores the request and answers. The leader then fills a second claim while the class serves, moves the data grid there, and
         backs up the replaced objects. If that backup is being restored already, the answer is that restore. The status is 409 if the
         objects are in memory, the unit is changing, or another restore in the cluster has not ended. The cluster must be online.
+        A dry run stores no merged backup, but the id in its answer can be restored.
         With `backup=lost`, the leader recovers the site's open losses instead, and changes no entry that the site has. If there is
         none, nothing is stored, and the answer has the step `Done` and no `id`.
       parameters:
@@ -7582,6 +7583,7 @@ components:
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
         emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it, and so does the decision whether objects are lost."}
         losses: {type: integer, description: "The number of the site's open losses."}
+        recovering: {type: boolean, description: "True while a recovery of those losses runs."}
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
         not_backed_up: {type: string, description: "Why a running unit on a volume gets no backups: `BackupNotSet`, `NoBackupDestination`, `DestinationNotShared` or `BackupNeedsGuard`."}
@@ -7876,6 +7878,7 @@ components:
           properties:
             connected: {type: boolean}
             since: {type: string, format: date-time, description: "When the agent connected, or when the leader first missed it. Absent if no agent has ever connected."}
+            replaced_at: {type: string, format: date-time, description: "When the agent of a new machine first connected, after a join with `replace`. Absent if the machine was never replaced."}
             version: {type: string, description: "The release of the agent that connected last."}
             revoked: {type: boolean, description: "True if the agent's token was revoked, and no agent has connected with a new one."}
             lacks_authorities: {type: boolean, description: "True if the agent has not confirmed that it has stored the present certificate authorities of the nodes."}

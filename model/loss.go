@@ -52,6 +52,7 @@ const (
 // The messages of the verdicts with ReasonObjectsLost and ReasonStartedEmpty.
 const (
 	ObjectsLostText  = "a former volume had objects that the site lacks"
+	RecoveryRunsText = "; a recovery runs"
 	StartedEmptyText = "the data grid has started on an empty volume, so objects may be missing"
 )
 

@@ -38,6 +38,8 @@ type AgentStatus struct {
 	// Since is when the agent connected, or when the leader first missed it. It is unset if no agent has ever
 	// connected.
 	Since time.Time `json:"since,omitzero"`
+	// ReplacedAt is when the agent of a new machine first connected, after a join with --replace.
+	ReplacedAt time.Time `json:"replaced_at,omitzero"`
 	// Version is the release of the agent that connected last.
 	Version string `json:"version,omitempty"`
 	// Revoked means that its token was revoked, and that no agent has connected with a new one.

@@ -233,6 +233,8 @@ type UnitProtection struct {
 	StartedEmpty bool `json:"started_empty,omitempty"`
 	// Losses counts the open losses of the unit's site.
 	Losses int `json:"losses,omitempty"`
+	// Recovering is true while a recovery of those losses runs.
+	Recovering bool `json:"recovering,omitempty"`
 	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
 	BackupFailure string `json:"backup_failure,omitempty"`
 	// NotBackedUp is the reason why a running unit on a volume gets no backups, unless its deployment has opted out.

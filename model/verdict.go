@@ -142,8 +142,15 @@ var causes = []cause{
 	{
 		level: VerdictWarning, reason: ReasonObjectsLost, atCluster: "DEPLOYMENTS lost objects",
 		advice: "The printed command [brings the objects back](objects.md#a-site-whose-disk-is-gone), and keeps the newer ones. If the disk is only not mounted, mount it first.",
-		find:   func(u *UnitStatus) string { return textIf(u.Losses > 0, ObjectsLostText) },
-		next:   func(u *UnitStatus) string { return MendCommand(u.DeploymentKey, u.Cluster) },
+		find: func(u *UnitStatus) string {
+			return textIf(u.Losses > 0, ObjectsLostText+textIf(u.Recovering, RecoveryRunsText))
+		},
+		next: func(u *UnitStatus) string {
+			if u.Recovering {
+				return "oprc-pm objects restore " + u.DeploymentKey + " --cluster " + u.Cluster // this follows it
+			}
+			return MendCommand(u.DeploymentKey, u.Cluster)
+		},
 	},
 	{
 		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",

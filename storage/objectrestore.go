@@ -24,6 +24,8 @@ type ObjectRestore struct {
 	model.ObjectRestore
 	// Folder has the files of the backup.
 	Folder string `json:"folder"`
+	// Merge is set while the backup does not exist yet, because the leader has yet to merge it.
+	Merge *MergeRecipe `json:"merge,omitempty"`
 	// Created is when the deployment was created. Project had it at the request, and Owner identifies that project.
 	Created time.Time `json:"created"`
 	Project string    `json:"project"`
@@ -41,6 +43,13 @@ type ObjectRestore struct {
 
 	// stored is the record as it was read.
 	stored []byte
+}
+
+// MergeRecipe says how to make a merged backup: add the collected changes to the backup with the id Base, up to these
+// sequence numbers of the shards.
+type MergeRecipe struct {
+	Base   string            `json:"base"`
+	Shards map[string]uint64 `json:"shards"`
 }
 
 // ReadObjectRestore returns a record, or the zero value.

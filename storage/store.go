@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -89,6 +90,14 @@ type Status struct {
 	Reason string
 	// Refusal says why writes are refused although the node may be ready, or is "".
 	Refusal string `json:",omitempty"`
+}
+
+// WhyNoWrites returns why a write to this node would fail, or "". Health checks and alerts all ask here.
+func (s Status) WhyNoWrites() string {
+	if !s.Ready {
+		return cmp.Or(s.Reason, "not ready")
+	}
+	return s.Refusal
 }
 
 // Member is one server of the cluster, as any node can report it.

@@ -2,18 +2,21 @@ package main
 
 import (
 	"compress/gzip"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // collectTime is how soon a sale is in a file.
@@ -243,4 +246,55 @@ func testACopiedDiskIsWarnedOf(t *testing.T) {
 	if strings.Contains(events, "s002") {
 		t.Errorf("a shop with its own disk has a Warning:\n%s", events)
 	}
+}
+
+// Fault: A shop sells, and deletes a receipt, until its drain stops the class.
+// Expected: The files have each write that was acknowledged.
+func TestADrainCollectsTheLastWrite(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, a := startCollecting(t)
+		a.sell(1)
+		last := 0
+		var till sync.WaitGroup
+		till.Go(func() {
+			for ; a.Gateway().Put(tillClass, fmt.Sprint("r-", last+2), []byte("1")) == nil; wait.For(t.Context(), 100*time.Millisecond) {
+				last++
+			}
+		})
+		check(t, a.Gateway().Delete(tillClass, "r-1"))
+		s.run(cli.ExitOK, "drain s000 --wait")
+		till.Wait()
+		wait.For(t.Context(), collectTime)
+		_, feed := s.feedFiles()
+		contains(t, feed, fmt.Sprintf(`"id":"r-%d"`, last+1), `"deleted":true,"id":"r-1"`)
+		index, err := os.ReadFile(filepath.Join(s.node.Settings().Backup.Directory, "changes/till/default/sites.json"))
+		if err != nil || strings.Contains(string(index), "not_collected") {
+			t.Errorf("got %s (%v), want no failure", index, err)
+		}
+	})
+}
+
+// Fault: A shop sells on while a user reads the preview of a restore to the latest state.
+// Expected: The dry run stores nothing, in the state or at the destination. Its id restores what it has shown.
+func TestTheDryRunOfARestoreStoresNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, a := startCollecting(t)
+		a.sell(1, 2)
+		stored := func() string {
+			files, err := filepath.Glob(filepath.Join(s.node.Settings().Backup.Directory, "objects/till/*/*/*"))
+			check(t, err)
+			return fmt.Sprint(files, exchange(t, "GET", s.server+"/api/v1/deployments/till/restores", "", ""), exchange(t, "GET", s.server+"/api/v1/events", "", ""))
+		}
+		before := stored()
+		var preview model.ObjectRestore
+		check(t, json.Unmarshal([]byte(exchange(t, "POST", s.server+"/api/v1/deployments/till/restores?cluster=s000&backup=latest&dry_run=true", "", "")), &preview))
+		contains(t, s.run(cli.ExitUsage, "objects restore till --cluster s000 --from-backup latest"), preview.Backup.ID, "merged, 2 objects", "nothing was restored")
+		equal(t, stored(), before)
+
+		a.sell(3)
+		contains(t, s.run(cli.ExitOK, "objects restore till --cluster s000 --yes --from-backup "+preview.Backup.ID), "has the 2 objects of backup "+preview.Backup.ID)
+		s.wantReceipts("", "r-1 r-2")
+		s.wantReceipts("--from-backup "+preview.Backup.ID, "r-1 r-2")
+		contains(t, s.run(cli.ExitNotFound, "objects restore till --cluster s000 --from-backup "+preview.Backup.ID[:20]+"00000"), "there is no backup")
+	})
 }

@@ -334,10 +334,27 @@ func TestTheStatusWaitsForANewMachine(t *testing.T) {
 		a := s.newMachine(old)
 		a.SetFaults(sim.Faults{Volumes: platform.ClaimsNeverBind})
 		a.start()
+		s.awaitConnected(1) // the record may still say RUNNING
+		s.run(cli.ExitUnavailable, "rollout status till --wait=1s")
 		s.await("get deployments till", "DEPLOYING")
 		s.run(cli.ExitUnavailable, "rollout status till --wait=5s")
 		a.SetFaults(sim.Faults{})
 		s.run(cli.ExitOK, "rollout status till --wait=20m")
+	})
+}
+
+// Fault: The node needs longer than a request's usual timeout to list the backups, as with a distant bucket.
+// Expected: The join waits for its answer.
+func TestAJoinWaitsForASlowListing(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, old := startCollecting(t)
+		old.sell(1)
+		old.stop()
+		s.await("get clusters s000", model.ClusterUnhealthy)
+		slow := proxyInBubble(t, s.server, func(_ http.ResponseWriter, r *http.Request) bool {
+			return r.Method == http.MethodPost && !wait.For(r.Context(), model.MaxJoinListingTime-time.Second)
+		})
+		contains(t, commandsAt(t, slow)(cli.ExitOK, "", "clusters join s000 --replace --public-url "+s.server), "deployment/till gets its objects until")
 	})
 }
 
@@ -368,7 +385,12 @@ func TestALossIsNotDismissedUnderItsRecovery(t *testing.T) {
 		s.awaitVerdict("s000", model.ReasonObjectsLost)
 		a.stop()
 		exchange(t, http.MethodPost, s.server+"/api/v1/deployments/till/restores?cluster=s000&backup=lost", "", "")
+		wait.For(t.Context(), 5*time.Second)
 		contains(t, s.run(cli.ExitConflict, "objects backups till --dismiss "+s.losses()[0].ID), "are being recovered", "--cancel")
+		described, _, _ := strings.Cut(s.run(cli.ExitOK, "describe deployment till"), "Events:") // those tell the past
+		if strings.Contains(described, "--from-backup lost") || !strings.Contains(described, "a recovery runs") {
+			t.Errorf("the advice is not to wait for the recovery:\n%s", described)
+		}
 		a.start()
 		contains(t, s.run(cli.ExitOK, "objects restore till --cluster s000"), "recovered: backup")
 		s.wantReceipts("", "r-1 r-2")

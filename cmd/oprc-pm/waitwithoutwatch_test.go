@@ -1,11 +1,16 @@
 package main
 
 import (
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
@@ -41,4 +46,45 @@ func TestWaitingNeedsNoWatch(t *testing.T) {
 			run(cli.ExitOK, "", "delete deployment page --yes --wait=1m")
 		})
 	}
+}
+
+// proxyInBubble starts a proxy to a node in a bubble. before runs for each request, and reports whether it has answered.
+func proxyInBubble(t *testing.T, server string, before func(http.ResponseWriter, *http.Request) bool) string {
+	t.Helper()
+	node, err := url.Parse(server)
+	check(t, err)
+	proxy := relayTo(node)
+	proxy.Transport, proxy.ErrorLog = httpClient(t).Transport, log.New(io.Discard, "", 0)
+	return serveInBubble(t, func(w http.ResponseWriter, r *http.Request) {
+		if !before(w, r) {
+			proxy.ServeHTTP(w, r)
+		}
+	})
+}
+
+// Fault: No node can answer for two minutes while a command waits for a rollout.
+// Expected: The command ends with the rollout's outcome.
+func TestWaitingOutlastsAnOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := startShops(t)
+		s.run(cli.ExitOK, "rollout pause till")
+		s.feed(cli.ExitOK, "apply", strings.Replace(tillFile, "till:1", "till:2", 1))
+		s.run(cli.ExitOK, "rollout resume till")
+		var outageEnd atomic.Pointer[time.Time]
+		proxy := proxyInBubble(t, s.server, func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/api/v1/watch" {
+				outageEnd.CompareAndSwap(nil, new(time.Now().Add(2*time.Minute)))
+			}
+			end := outageEnd.Load()
+			isDown := end != nil && time.Now().Before(*end)
+			if isDown {
+				http.Error(w, `{"code":"unavailable","error":"no leader"}`, http.StatusServiceUnavailable)
+			}
+			return isDown
+		})
+		contains(t, commandsAt(t, proxy)(cli.ExitOK, "", "rollout status till --wait=10m"), "Complete")
+		if outageEnd.Load() == nil {
+			t.Error("the rollout was over before the outage")
+		}
+	})
 }

@@ -217,20 +217,23 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 }
 
 // readRestores returns, for each cluster in which a deployment's objects are being restored, which kinds of change must
-// wait for that restore.
-func readRestores(reader storage.Reader, key string) (holds map[string]rollout.RestoreStage, _ error) {
+// wait for that restore. recovering lists the clusters in which lost objects are being brought back.
+func readRestores(reader storage.Reader, key string) (holds map[string]rollout.RestoreStage, recovering []string, _ error) {
 	records, err := storage.ObjectRestores(reader, key, false)
 	if len(records) > 0 {
 		holds = map[string]rollout.RestoreStage{}
 	}
 	for _, record := range records {
+		if record.Mends {
+			recovering = append(recovering, record.Cluster)
+		}
 		if record.Step == model.RestoreSwitching {
 			holds[record.Cluster] = rollout.RestoreBlocksRollbacks
 		} else if record.HoldsReleases() {
 			holds[record.Cluster] = rollout.RestoreBlocksReleases
 		}
 	}
-	return holds, err
+	return holds, recovering, err
 }
 
 // leavingBackupStallTimeout is how long the backup before a unit leaves its site may make no progress. There is only

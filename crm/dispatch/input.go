@@ -48,6 +48,9 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	r.inspector.AddFindings(units)
 	r.fullVolumeBackups.addTo(s.Deployment.Key, units)
 	r.backups.addFailures(&s.Deployment, units)
+	for i := range units {
+		units[i].Recovering = units[i].Losses > 0 && slices.Contains(s.Recovering, units[i].Cluster)
+	}
 	if r.deps.AddDeliveries != nil {
 		r.deps.AddDeliveries(s.Deployment.Key, units)
 	}

@@ -89,7 +89,7 @@ func readStored(reader storage.Reader, key string, known map[string]*storedUnit)
 	if s.Package, err = storage.DecodePackageFor(reader, &s.Deployment); err != nil {
 		return s, docs, err
 	}
-	if s.Restoring, err = readRestores(reader, key); err != nil {
+	if s.Restoring, s.Recovering, err = readRestores(reader, key); err != nil {
 		return s, docs, err
 	}
 	err = docs.read(reader, s.Deployment, known)

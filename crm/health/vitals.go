@@ -173,6 +173,25 @@ func (m *Monitor) WriteMarker(cluster, claim string) (written string, at time.Ti
 	return "", time.Time{}
 }
 
+// SiteClocks returns how far the clock of each site is ahead of this node's now. It has the sites that this node has
+// measured since it leads, in no order.
+func (m *Monitor) SiteClocks() (ahead []time.Duration) {
+	r, now := m.running.Load(), time.Now()
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.entries {
+		if vitals := e.state.health.Vitals; vitals != nil && !e.writtenAt.IsZero() {
+			// Our wall clock may have been set since. The monotonic clock, which Round(0) strips, shows by how much.
+			jump := now.Round(0).Sub(e.writtenAt.Round(0)) - now.Sub(e.writtenAt)
+			ahead = append(ahead, time.Duration(vitals.ClockAhead)*time.Second-jump)
+		}
+	}
+	return ahead
+}
+
 // LearnVitals is called on a follower with what Monitor.Vitals returned on the leader. It keeps those vitals, so that
 // View can show current values on the follower too.
 func (m *Monitor) LearnVitals(all map[string]*model.SiteVitals) { m.learned.Store(&all) }

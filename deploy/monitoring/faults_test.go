@@ -23,6 +23,8 @@ const (
 var healthy = strings.Split(strings.ReplaceAll(strings.TrimSpace(`
 oprc_http_connections_open{instance="a"} 5x180
 oprc_http_connections_open{instance="b"} 5x180
+oprc_writes_refused{instance="a"} 0x180
+oprc_writes_refused{instance="b"} 0x180
 oprc_cluster_is_leader{instance="a"} 1x180
 oprc_cluster_is_leader{instance="b"} 0x180
 oprc_cluster_leader_changes_total{instance="a"} 1x180
@@ -71,6 +73,8 @@ var faults = []struct {
 	{"no node answers", silent(), []string{"OprcSilent"}},
 	{"nobody leads", []string{`oprc_cluster_is_leader{instance="a"} 1x59 0x120`}, []string{"OprcNoLeader"}},
 	{"nobody leads over etcd", []string{`oprc_cluster_is_leader{instance="a"} _x180`, `oprc_cluster_is_leader{instance="b"} _x180`, `oprc_etcd_is_leader{instance="a"} 1x59 0x120`}, []string{"OprcNoLeader"}},
+	{"all nodes refuse writes", []string{`oprc_writes_refused{instance="a"} 0x59 1x120`, `oprc_writes_refused{instance="b"} 0x59 1x120`}, []string{"OprcWritesRefused"}},
+	{"one node is cut off", []string{`oprc_writes_refused{instance="b"} 0x59 1x120`}, nil},
 	{"an election", []string{`oprc_cluster_is_leader{instance="a"} 1x59 0 1x119`}, nil},
 	{"leaders come and go", []string{`oprc_cluster_leader_changes_total{instance="a"} 1x59 1+1x9 10x110`}, []string{"OprcLeaderChanges"}},
 	{"leaders over etcd come and go", []string{`oprc_cluster_leader_changes_total{instance="a"} _x180`, `oprc_cluster_leader_changes_total{instance="b"} _x180`,

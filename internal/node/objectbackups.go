@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/http"
 	"os"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -30,6 +31,15 @@ func (s *Service) newArchive(destinations []backup.Destination) *backup.Archive 
 		archive.TempDir = func() (string, error) { return os.TempDir(), nil }
 	}
 	return archive
+}
+
+// mergesAtLeader returns the way to the leader's backup.Merger, or nil if this node leads or knows no leader.
+func (s *Service) mergesAtLeader() http.RoundTripper {
+	status := s.backend.store.Status()
+	if status.LeaderID == "" || status.LeaderID == status.NodeID {
+		return nil
+	}
+	return s.hub.MergesAt(status.LeaderID)
 }
 
 // newSharing sets up the check that all nodes share the same backup destination. A deployment with a volume gets
@@ -65,7 +75,8 @@ func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *ba
 func (s *Service) newScheduler(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *backup.Scheduler {
 	return backup.NewScheduler(backup.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, OnReportChanged: orchestrator.QueueReconcile, Metrics: set,
-		ReadChanges: s.grids.ReadChanges, WriteMarker: orchestrator.Monitor().WriteMarker, IsOffline: offlineIn(inv), OnBackupStored: s.noteObjectBackup,
+		ReadChanges: s.grids.ReadChanges, WriteMarker: orchestrator.Monitor().WriteMarker, SiteClocks: orchestrator.Monitor().SiteClocks,
+		IsOffline: offlineIn(inv), OnBackupStored: s.noteObjectBackup,
 	})
 }
 

@@ -76,6 +76,7 @@ type Service struct {
 	backups       *statebackup.Manager
 	grids         *grids.Service
 	objectBackups *backup.Scheduler
+	merger        *backup.Merger
 	restorer      *restore.Restorer
 	distributor   *publications.Distributor
 	webhooks      *webhooks.Manager
@@ -195,6 +196,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	}
 	s.backups = newBackups(s.cfg, destinations, s.deps.Build.Version, artifactBase(s.cfg, s.advertised), s.backend, s.modules, s.logger, set, s.noteBackup)
 	archive := s.newArchive(destinations)
+	s.merger = backup.NewMerger(archive, s.mergesAtLeader)
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{
 		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, UserAgent: "oprc-pm/" + s.deps.Build.Version,
 	})
@@ -233,7 +235,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.grids = grids.NewService(s.backend.store, asking, clusters.Spec, set)
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
-		Snapshots: s.backups, NotReady: s.backups.NotReadyReason, ObjectBackups: archive,
+		Snapshots: s.backups, NotReady: s.backups.NotReadyReason, ObjectBackups: archive, Merger: s.merger,
 		Clusters: clusters, Records: asking, Kubernetes: asking, Grids: s.grids, Sites: sites,
 		IsClusterConfigured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
@@ -264,6 +266,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	warnOfOpenAccess(s.cfg, s.logger)
 	work, stopWork := context.WithCancel(context.Background())
 	s.work = stopWork
+	context.AfterFunc(work, s.merger.Close)
 	s.startOrchestration(work, inv, orchestrator)
 	s.working.Go(func() { sharing.Run(work) })
 	if s.audit != nil {
@@ -298,6 +301,12 @@ func (s *Service) startServing(work context.Context, listener net.Listener, set 
 		})
 		s.working.Go(func() { s.secure.watched.Run(work, set) })
 	}
+	set.GetOrCreateGauge("oprc_writes_refused", func() float64 {
+		if s.backend.store.Status().WhyNoWrites() != "" {
+			return 1
+		}
+		return 0
+	})
 	expiring := set.GetOrCreateGauge(`oprc_tokens_expiring`, nil)
 	s.working.Go(func() { s.countExpiringTokens(work, expiring) })
 	s.serving.Go(func() {

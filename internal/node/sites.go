@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 
@@ -30,6 +31,7 @@ func (s *Service) newHub() (*hub.Hub, error) {
 	return hub.NewHub(hub.Deps{
 		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites, AllUpgraded: s.backend.allUpgraded,
 		Authorities: func() string { return certificatesIn(file) }, RuntimeName: kube.RuntimeName, Logger: s.logger.With("component", "sites"),
+		Merges: func(w http.ResponseWriter, r *http.Request) { s.merger.ServeHTTP(w, r) },
 	}), nil
 }
 

@@ -53,6 +53,9 @@ type ChangeRead struct {
 	// OnChange is called for each change. OnSlow is called when the read spends most of its time waiting for the site.
 	OnChange func(Change) error
 	OnSlow   func()
+	// OnAwaitingEnd, if set, makes this the last read: the guard waits until the pod is deleted and the data grid has
+	// stopped, so that no write can follow. It is called once the guard waits.
+	OnAwaitingEnd func()
 	// Grid caches the data grid that an earlier read has found, so that the site's pods need not be looked up again.
 	Grid CachedGrid
 
@@ -61,6 +64,8 @@ type ChangeRead struct {
 	// WriteMarker changes whenever the data grid writes.
 	ReachedPosition       Position
 	WriteMarker, VolumeID string
+	// GridEndedAt is when a last read has learned that the data grid has stopped.
+	GridEndedAt time.Time
 }
 
 // CachedGrid is a data grid that an earlier read of changes has looked up. It stays valid as long as the unit's status

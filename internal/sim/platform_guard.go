@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/gridwire"
@@ -47,10 +48,23 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 		_, _ = io.Copy(io.Discard, conn) // only its end matters
 		return
 	}
+	var ending sync.WaitGroup
+	defer ending.Wait()
 	server := s.useGuard(grid, 1)
 	defer s.useGuard(grid, -1)
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	served := make(chan struct{})
+	ending.Go(func() {
+		select {
+		case <-served:
+		case <-grid.Ended:
+			if grid.IsDeleted() {
+				server.FinishLastReads()
+			}
+		}
+	})
 	server.Serve(conn)
+	close(served)
 	// Keep the server open while it has active sessions, because a session can resume on a new port-forward. Stop
 	// waiting when the simulator stops.
 	for wait.For(ctx, time.Second) && server.IdleTime() == 0 {
@@ -66,7 +80,7 @@ func (s *Sim) useGuard(grid platform.Process, more int) *guarded.Server {
 	}
 	g := s.guards[grid]
 	if g.Server == nil {
-		g.Server = guarded.NewServer(guardSource{s, grid})
+		g.Server = guarded.NewServer(guardSource{s, grid.AsGuard()})
 	}
 	g.users += more
 	if s.guards[grid] = g; g.users == 0 {

@@ -87,6 +87,8 @@ type Stored struct {
 	LastRestoreIndex uint64
 	// Restoring has the clusters whose objects are being restored.
 	Restoring map[string]rollout.RestoreStage
+	// Recovering has the clusters whose lost objects are being brought back.
+	Recovering []string
 	// Index and Format are the Raft log index and the format version of the replicated state that this was read from.
 	Index  uint64
 	Format int

@@ -26,6 +26,15 @@ groups:
           summary: No node of {{ $labels.job }} leads, so nothing can be written.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcnoleader
 
+      # One node that is cut off also refuses writes, but clients then use the others.
+      - alert: OprcWritesRefused
+        expr: min by (namespace, job) (oprc_writes_refused) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ $labels.job }} accepts writes.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcwritesrefused
+
       # Over etcd, each change is one of two nodes.
       - alert: OprcLeaderChanges
         expr: |

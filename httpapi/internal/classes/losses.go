@@ -2,10 +2,8 @@ package classes
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/restore/records"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -17,7 +15,7 @@ import (
 // lacks. If there is nothing to recover, the record is already marked as done. planRecovery does not contact the
 // cluster.
 func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
-	r, leave, err := h.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
+	l, leave, err := h.findBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
 	if err != nil {
 		return record, err
 	}
@@ -28,13 +26,13 @@ func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.
 	}); err != nil {
 		return record, err
 	}
-	for _, b := range r.openLosses(unit.Cluster) {
+	for _, b := range l.OpenLosses(unit.Cluster) {
 		record.Losses = append(record.Losses, records.RedactBackup(b))
 	}
 	switch {
 	case len(record.Losses) > 0, unit.StartedEmpty && d.EffectiveBackup() != nil: // the leader has yet to decide the latter
-	case r.listErr != nil:
-		return record, r.listErr
+	case l.Err != nil:
+		return record, l.Err
 	case unit.StartedEmpty:
 		return record, model.Errorf(model.CodeConflict, "the deployment has no field backup, so it is not known what cluster %s has lost; restore a backup that oprc-pm objects backups %s lists",
 			unit.Cluster, shell.Quote(d.Key))
@@ -47,12 +45,6 @@ func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.
 	return record, nil
 }
 
-// openLosses returns the backups of a cluster that hold objects which the site has lost and not got back, newest first.
-// It considers only the backups of the deployment's project.
-func (r *accessibleBackups) openLosses(cluster string) []backup.Backup {
-	return slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return !b.IsOpenLoss() || b.Cluster != cluster })
-}
-
 // DismissLoss handles a backup that holds objects which a site has lost. It records that the user does not want those
 // objects back, so the backup no longer counts as an open loss of the site.
 func (h *Handlers) DismissLoss(rq web.Request, key string) error {
@@ -60,16 +52,15 @@ func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return err
 	}
-	r, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
+	l, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id && b.Loss != nil })
-	if at < 0 {
-		return cmp.Or(r.listErr, error(model.Errorf(model.CodeNotFound, "there is no loss with the id %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(key))))
+	loss, _ := l.Find(id)
+	if loss.Loss == nil {
+		return cmp.Or(l.Err, error(model.Errorf(model.CodeNotFound, "there is no loss with the id %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(key))))
 	}
-	loss := r.all[at]
 	rq.SetAuditCluster(loss.Cluster)
 	rq.SetAuditName(key + "/" + id)
 	if loss.IsOpenLoss() {

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
+	"github.com/oprc/oprc-pm/internal/objects/restore/choice"
 	"github.com/oprc/oprc-pm/internal/objects/restore/records"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -20,7 +21,7 @@ import (
 
 // This file requests, lists and cancels restores of objects. The leader carries them out, see package restore.
 
-// Restore chooses a backup that the caller may use, and stores the request to restore it. If the same restore is
+// Restore stores the request to restore a backup that the caller may use. If the same restore is
 // already running, Restore responds with its status.
 func (h *Handlers) Restore(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
@@ -44,7 +45,7 @@ func (h *Handlers) Restore(rq web.Request) error {
 	rq.SetAuditCluster(serving.Cluster)
 	var b backup.Backup
 	if id != model.LostBackup {
-		if b, err = h.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
+		if b, err = h.backupToRestore(rq, d.Key, serving.Cluster, id, dryRun); err != nil {
 			return err
 		}
 	}
@@ -92,23 +93,19 @@ func (h *Handlers) Restore(rq web.Request) error {
 	return rq.AnswerResult(next.ObjectRestore, err)
 }
 
-// backupToRestore returns the backup that a caller means by an id or a name.
-func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
-	r, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
+// backupToRestore returns the backup that a caller means by an id or a name. A merged one is only previewed, and the
+// leader stores it as a part of the restore. A leader of the previous release can't do that, so during a rolling upgrade
+// it is stored now.
+func (h *Handlers) backupToRestore(rq web.Request, key, cluster, id string, dryRun bool) (backup.Backup, error) {
+	l, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return backup.Backup{}, err
 	}
 	defer leave()
-	r.toRestore = true
-	b, err := r.choose(rq.Node.Closing, rq, id)
-	if err == nil && b.Damaged {
-		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
-	}
-	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss backup.Backup) bool { return loss.ID != b.ID }) {
+	isPreview := dryRun || rq.Node.AllUpgraded == nil || rq.Node.AllUpgraded() == nil
+	b, err := resolveBackup(rq.Node.Closing, rq, l, choice.Request{Name: id, ToRestore: true}, isPreview)
+	if err == nil && slices.ContainsFunc(l.OpenLosses(cluster), func(loss backup.Backup) bool { return loss.ID != b.ID }) {
 		rq.Warn("the site has an open loss that this restore does not recover; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
-	}
-	if earlier := slices.DeleteFunc(r.own(), func(other backup.Backup) bool { return !other.Replaced || other.ID == b.ID }); err == nil && len(earlier) > 0 {
-		rq.Warn("after this restore, " + earlierReplacedText(earlier))
 	}
 	return b, err
 }

@@ -81,7 +81,7 @@ func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, er
 	if unreadable != nil {
 		state.AddRefusal(unreadable.Error())
 	} else {
-		state.AddRefusal(whyNoWrites(rq.Node.Store.Status()))
+		state.AddRefusal(rq.Node.Store.Status().WhyNoWrites())
 	}
 	return state, err
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/observe/telemetry"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 const serviceName = "oprc-pm"
@@ -29,14 +28,6 @@ type healthAnswer struct {
 	// probe, and a restart frees no disk.
 	AcceptsWrites bool   `json:"accepts_writes"`
 	WhyNoWrites   string `json:"why_no_writes,omitempty"`
-}
-
-// whyNoWrites returns why a write to this node would fail, or "".
-func whyNoWrites(st storage.Status) string {
-	if !st.Ready {
-		return cmp.Or(st.Reason, "not ready")
-	}
-	return st.Refusal
 }
 
 type storageHealth struct {
@@ -57,7 +48,7 @@ func Health(rq web.Request) error {
 		Status: "healthy", Service: serviceName, Version: rq.Node.Version, Node: rq.Node.NodeName,
 		Timestamp: time.Now().UTC().Format(time.RFC3339Nano), Storage: storageHealth{Status: "ok"},
 	}
-	answer.WhyNoWrites = whyNoWrites(st)
+	answer.WhyNoWrites = st.WhyNoWrites()
 	answer.AcceptsWrites = answer.WhyNoWrites == ""
 	code := fasthttp.StatusOK
 	if !st.Ready {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -107,6 +108,8 @@ type Deps struct {
 	Snapshots Snapshots
 	// ObjectBackups holds the backups of objects. If nil, no destination for such backups is configured.
 	ObjectBackups *backup.Archive
+	// Merger merges backups of objects with their later changes. If nil, this node does all its merges itself.
+	Merger *backup.Merger
 	// Clusters reports the state of the clusters. If nil, the server knows no clusters.
 	Clusters ClusterReader
 	// Records reads deployment records from the CRMs. If nil, there are no CRMs to read from.
@@ -168,6 +171,9 @@ func (deps *Deps) setDefaults(cfg Config) {
 	deps.Logger = deps.Logger.With("component", "http")
 	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
 	deps.ObjectBackups = cmp.Or(deps.ObjectBackups, &backup.Archive{})
+	if deps.Merger == nil {
+		deps.Merger = backup.NewMerger(deps.ObjectBackups, func() http.RoundTripper { return nil })
+	}
 	if deps.WriteMetrics == nil {
 		deps.WriteMetrics = deps.Metrics.WritePrometheus
 	}

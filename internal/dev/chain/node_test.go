@@ -91,7 +91,7 @@ func (w *world) elect() {
 	})
 	keeper = backup.NewScheduler(backup.Deps{
 		Archive: archive, Export: exports.ExportScheduled, OnReportChanged: leader.QueueReconcile, Metrics: set, OnBackupStored: func(string, model.ObjectBackup) {},
-		ReadChanges: exports.ReadChanges, WriteMarker: leader.Monitor().WriteMarker,
+		ReadChanges: exports.ReadChanges, SiteClocks: leader.Monitor().SiteClocks, WriteMarker: leader.Monitor().WriteMarker,
 		IsOffline: func(name string) bool {
 			view, exists := inv.Cluster(name)
 			return !exists || !plan.Reachable(view.Health)

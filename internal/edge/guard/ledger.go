@@ -41,3 +41,10 @@ func (s source) SetLedger(text string) error {
 	}
 	return withFile(s.dir, (*os.File).Sync)
 }
+
+// forgetDeliveries removes the ledger of a volume whose data grid has no files, as after somebody has emptied its folder.
+func forgetDeliveries(cfg Config) {
+	if err := unlessGone(os.Remove(filepath.Join(cfg.Dir, ledgerName))); err != nil {
+		cfg.Logger.Warn("cannot remove the record of deliveries from an empty volume", "err", err)
+	}
+}

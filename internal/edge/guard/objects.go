@@ -33,7 +33,7 @@ const (
 )
 
 // RunWorker is the main function of the worker process. It serves the objects below dir until it is idle, or ctx ends.
-// memory is how many bytes of memory the process may use.
+// The end of ctx must mean that the data grid has stopped. memory is how many bytes of memory the process may use.
 func RunWorker(ctx context.Context, dir string, memory int64, listener net.Listener) {
 	server := guarded.NewServer(source{shardfiles.NewVolume(dir, int(min(indexBudget, memory/2))), dir})
 	var serving sync.WaitGroup
@@ -50,6 +50,9 @@ func RunWorker(ctx context.Context, dir string, memory int64, listener net.Liste
 		}
 	})
 	for server.IdleTime() < workerIdle && wait.For(ctx, workerIdle-server.IdleTime()) {
+	}
+	if ctx.Err() != nil {
+		server.FinishLastReads()
 	}
 }
 

@@ -28,8 +28,11 @@ func Prepare(ctx context.Context, cfg Config, peers string) {
 	// The data grid may write new table files, and a new list of them, as soon as it starts. That is before the sidecar
 	// container first makes these lists durable, so do it now. Errors are ignored here, because the sidecar repeats the
 	// call and reports them.
-	journals, _ := findJournals(cfg.Dir)
+	journals, err := findJournals(cfg.Dir)
 	_ = protectTableLists(cfg, journals)
+	if err == nil && len(journals) == 0 {
+		forgetDeliveries(cfg)
+	}
 	if err := awaitRouter(ctx, peers, (&net.Dialer{Timeout: 2 * time.Second}).DialContext); err != nil {
 		cfg.Logger.Warn("no router answers; the data grid starts anyway", "err", err)
 	}

@@ -9,10 +9,17 @@ import (
 	"os/exec"
 	"sync"
 	"syscall"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // lowestPriority is the nice value of the worker process.
 const lowestPriority = 19
+
+// When the pod is deleted, the guard waits up to gridEndTimeout for the data grid to stop. The worker then gets
+// lastReadTimeout for the last read of changes. Together they are within the pod's grace period of 30 s.
+const gridEndTimeout, lastReadTimeout = 10 * time.Second, 15 * time.Second
 
 // worker manages the child process that serves the data grid's objects. Serving them in a separate process keeps that
 // work from delaying this process's checks of the volume. It also frees the memory afterwards, because the child starts
@@ -48,7 +55,7 @@ func (w *worker) relay(ctx context.Context, conn net.Conn) {
 	copying.Wait()
 }
 
-// start starts the worker process unless it is running, and returns its address. The process is killed when ctx ends.
+// start starts the worker process unless it is running, and returns its address. The process is stopped when ctx ends.
 func (w *worker) start(ctx context.Context) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +73,13 @@ func (w *worker) start(ctx context.Context) (string, error) {
 	}
 	defer func() { _ = socket.Close() }()
 	child := exec.CommandContext(ctx, w.WorkerCommand[0], w.WorkerCommand[1:]...)
-	child.Env = w.WorkerEnviron
+	child.Env, child.WaitDelay = w.WorkerEnviron, lastReadTimeout
+	child.Cancel = func() error {
+		if !awaitGridEnd(context.WithoutCancel(ctx), w.Dir) {
+			return child.Process.Kill()
+		}
+		return child.Process.Signal(syscall.SIGTERM) // it means that the data grid has stopped; see RunWorker
+	}
 	child.Stdin, child.Stderr, child.SysProcAttr = socket, os.Stderr, &syscall.SysProcAttr{Setpgid: true}
 	if err := child.Start(); err != nil {
 		return "", err
@@ -86,4 +99,16 @@ func (w *worker) start(ctx context.Context) (string, error) {
 		w.addr = ""
 	})
 	return w.addr, nil
+}
+
+// awaitGridEnd reports whether the data grid on a volume has stopped within gridEndTimeout.
+func awaitGridEnd(ctx context.Context, volume string) bool {
+	ctx, cancel := context.WithTimeout(ctx, gridEndTimeout)
+	defer cancel()
+	for findGrid("/proc", volume).PID != 0 {
+		if !wait.For(ctx, 50*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }

@@ -8,7 +8,9 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,7 +26,9 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	if listener, err := net.FileListener(os.Stdin); err == nil {
-		RunWorker(context.Background(), os.Args[2], 1<<30, listener)
+		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+		defer stop()
+		RunWorker(ctx, os.Args[2], 1<<30, listener)
 	}
 }
 

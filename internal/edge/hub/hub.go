@@ -48,7 +48,10 @@ type Deps struct {
 	RuntimeName func(unit string) string
 	// AllUpgraded returns an error while some node runs the previous release. It is nil if there are no other nodes.
 	AllUpgraded func() error
-	Logger      *slog.Logger
+	// Merges serves the other nodes' calls for merges of backups; see backup.Merger. They share the hub's connections,
+	// because those exist with every storage driver.
+	Merges http.HandlerFunc
+	Logger *slog.Logger
 }
 
 // Hub holds the tunnels of one node. It is safe for concurrent use.

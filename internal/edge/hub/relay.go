@@ -24,6 +24,8 @@ const (
 	maxUnauthenticatedRelays = 1024
 	// notSentHeader marks the response of a relaying node that did not forward the request. Its value says why.
 	notSentHeader = "X-Oprc-Not-Sent"
+	// mergesPath is the path at which another node reaches Deps.Merges.
+	mergesPath = "/merges"
 )
 
 // RoundTrip sends a request to the agent of the cluster that r.Host names, either through this node's tunnel or through
@@ -87,6 +89,17 @@ func (v via) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
+// MergesAt returns a transport that sends each request to Deps.Merges of the node with the given id.
+func (h *Hub) MergesAt(node string) http.RoundTripper { return mergesVia{h, node} }
+
+type mergesVia via
+
+func (v mergesVia) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL.Path = mergesPath
+	return via(v).RoundTrip(r)
+}
+
 func (h *Hub) dialRelay(_ context.Context, node string) (net.Conn, error) {
 	if h.deps.Dial == nil {
 		return nil, tunnel.ErrNoAgent
@@ -132,8 +145,12 @@ func (h *Hub) AcceptRelay(conn net.Conn, key string) {
 }
 
 func (h *Hub) pass(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == tunnelStatePath {
+	switch r.URL.Path {
+	case tunnelStatePath:
 		h.serveTunnelState(w, r.Host)
+		return
+	case mergesPath:
+		h.deps.Merges(w, r)
 		return
 	}
 	out := r.Clone(r.Context())

@@ -44,6 +44,9 @@ func (h *Hub) AgentStatus(ctx context.Context, cluster string, answered bool) (s
 		return status, true
 	}
 	status = model.AgentStatus{Connected: answered, Since: site.ConnectedAt, Version: site.Version, Namespace: site.Namespace, Kubectl: site.Kubectl, Trouble: site.Trouble}
+	if site.Replaced != 0 {
+		status.ReplacedAt = time.UnixMilli(site.Replaced).UTC()
+	}
 	if present := digestOf(h.Authorities()); !site.ConnectedAt.IsZero() {
 		status.Revoked, status.LacksAuthorities = site.IsRevoked(), present != "" && present != site.Authorities
 	}

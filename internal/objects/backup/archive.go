@@ -37,7 +37,6 @@ type Archive struct {
 	ids      idSource
 	partials partials
 	merges   changefeed.MergeCoordinator
-	long     longMerges
 }
 
 // CheckConfigured returns an error if there is no destination.

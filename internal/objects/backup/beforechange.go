@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -18,6 +19,8 @@ const (
 	beforeChangeAtOnce = 8
 	// busyPause is how long a pre-change backup waits before it retries a site that is busy with another transfer.
 	busyPause = 2 * time.Second
+	// lastReadPatience is how long a unit that leaves waits for its last read to be prepared.
+	lastReadPatience = 30 * time.Second
 )
 
 // BackUpBeforeChange backs up a deployment's objects in a cluster that is about to get the given revision. Revision 0
@@ -25,6 +28,9 @@ const (
 // if the cluster has no objects. Objects that all clusters share need no backup when one cluster is left. The error
 // text is safe to show to users with the viewer role.
 func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string, revision uint64) error {
+	if revision == 0 {
+		defer s.prepareLastRead(ctx, key, cluster)
+	}
 	for began := time.Now(); ; {
 		var err error
 		runWithPermit(ctx, s.beforeChange, func(turn *objects.Permit) { err = s.tryBefore(ctx, turn, key, cluster, revision, began) })
@@ -39,6 +45,29 @@ func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string,
 			return errors.New(withoutCluster(ViewerMessage(err), cluster) + s.uncollected(key, cluster, revision))
 		}
 		wait.For(ctx, busyPause)
+	}
+}
+
+// prepareLastRead has the changes of a site read once more when its data grid stops, because the class serves until
+// then. It returns when the site's unit may be deleted.
+func (s *Scheduler) prepareLastRead(ctx context.Context, key, cluster string) {
+	s.mu.Lock()
+	k := s.keepers[key]
+	isCollected := k != nil && !k.saved[cluster].IsZero()
+	s.mu.Unlock()
+	if !isCollected {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lastReadPatience)
+	defer cancel()
+	ready := make(chan struct{})
+	select {
+	case k.lastReads <- changefeed.LastRead{Cluster: cluster, Ready: ready}:
+	case <-ctx.Done():
+	}
+	select {
+	case <-ready:
+	case <-ctx.Done():
 	}
 }
 

@@ -86,7 +86,9 @@ type chain struct {
 	histories map[string]*disk
 	sold      int
 	readsAt   []time.Time
-	leaders   sync.WaitGroup
+	// siteClocks is what the leader has measured.
+	siteClocks []time.Duration
+	leaders    sync.WaitGroup
 }
 
 func inChain(t *testing.T, seed uint64, keep uint32, keepChanges model.Duration, test func(*chain)) {
@@ -108,7 +110,8 @@ func (c *chain) elect(overlap time.Duration) {
 	time.AfterFunc(overlap, c.depose)
 	c.scheduler = NewScheduler(Deps{
 		Archive: c.Archive, Export: c.export, ReadChanges: c.changes, OnReportChanged: func(string) {}, OnBackupStored: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
-		IsOffline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
+		IsOffline:  func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
+		SiteClocks: func() (ahead []time.Duration) { c.set(func() { ahead = slices.Clone(c.siteClocks) }); return ahead },
 		WriteMarker: func(site, _ string) (written string, at time.Time) {
 			c.set(func() {
 				if site != c.offline {

@@ -64,7 +64,7 @@ func (a *Archive) markDamaged(ctx context.Context, d Destination, b Backup) {
 	if err := a.put(ctx, d, b.folder, b.ID+damagedSuffix, int64(len(text)), strings.NewReader(text)); err != nil {
 		a.Logger.Warn("cannot mark a damaged backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
 	}
-	if key, _, _ := strings.Cut(b.folder, "/"); !b.marked {
-		a.recordEvent(ctx, key, b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.SettingName))
+	if !b.marked {
+		a.recordEvent(ctx, keyOf(b.folder), b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.SettingName))
 	}
 }

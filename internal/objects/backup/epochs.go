@@ -30,13 +30,13 @@ type siteJob struct {
 // history. A backup created after the last read of changes may come from an older copy of the disk, unless it is a
 // merged backup or the epoch's first backup.
 func isKnownToBeInEpoch(e changefeed.EpochRecord, b Backup) bool {
-	return b.Merged || b.has(firstSuffix) || !b.CreatedAt.After(e.CompleteUntil)
+	return b.Merged || b.has(firstSuffix) || !b.CreatedAt.After(e.LastRead())
 }
 
 // putBackup adds all objects of a backup to the change feed. It labels them with the sequence numbers of at, a position
 // that the backup has reached.
 func (j *siteJob) putBackup(ctx context.Context, b Backup, at objects.Position) error {
-	return j.feedOf(j.subject.folder()).PutFullBackup(ctx, b.Cluster, at, func(visit func(model.Object) error) error {
+	return j.PutFullBackup(ctx, at, func(visit func(model.Object) error) error {
 		return j.eachObject(ctx, b, func(*objects.Header) {}, visit)
 	})
 }
@@ -76,7 +76,8 @@ func (j *siteJob) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	j.Record.EpochRecord = changefeed.EpochRecord{Position: reached, CompleteUntil: b.CreatedAt}
+	j.Record.EpochRecord = changefeed.EpochRecord{Position: reached}
+	j.Complete(&j.Record.EpochRecord, b.CreatedAt)
 	if last := len(j.Record.EndedEpochs) - 1; last >= 0 && !j.Record.EndedEpochs[last].GapUntil.IsZero() {
 		j.Record.EndedEpochs[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
 	}
@@ -253,7 +254,7 @@ func (j *siteJob) addLastBackup(ctx context.Context) error {
 		switch {
 		case b.Replaced && at >= 0:
 			return &j.Record.EndedEpochs[at].EpochRecord, &j.Record.EndedEpochs[at].GapUntil
-		case b.Left && j.Record.Epoch != "" && b.position.Epoch == j.Record.Epoch && b.CreatedAt.After(j.Record.CompleteUntil):
+		case b.Left && j.Record.Epoch != "" && b.position.Epoch == j.Record.Epoch && b.CreatedAt.After(j.Record.LastRead()):
 			return &j.Record.EpochRecord, new(time.Time)
 		}
 		return nil, nil
@@ -269,6 +270,7 @@ func (j *siteJob) addLastBackup(ctx context.Context) error {
 	if last.position.IsAheadOf(record.Position) {
 		err = j.putBackup(ctx, last, last.position)
 	}
-	record.CompleteUntil, *gapUntil = last.CreatedAt, time.Time{}
+	j.Complete(record, last.CreatedAt)
+	*gapUntil = time.Time{}
 	return err
 }

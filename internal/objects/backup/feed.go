@@ -39,7 +39,7 @@ func (k *keeper) collect(ctx context.Context) {
 	archive := k.deps.Archive
 	changefeed.Collect(ctx, changefeed.Deps{
 		Key: k.key, Logger: archive.Logger, FileInterval: archive.fileEvery(), Subject: k.feedSubject, IsOffline: k.deps.IsOffline, WriteMarker: k.deps.WriteMarker,
-		ReadSemaphore: k.reading, BackupSemaphore: k.backingUp, ClustersWithFinalBackup: k.takeLastBackups, ReportStatus: k.noteFeed,
+		ReadSemaphore: k.reading, BackupSemaphore: k.backingUp, ClustersWithFinalBackup: k.takeLastBackups, ReportStatus: k.noteFeed, LastReads: k.lastReads,
 		OnLossCheckDone: func(cluster string) { k.listAgain(k.key, cluster, 0) },
 		Warn: func(ctx context.Context, reason, text string) {
 			archive.recordEvent(ctx, k.key, "", model.EventWarning, reason, text)
@@ -55,7 +55,7 @@ func (k *keeper) feedSubject() *changefeed.Subject {
 	}
 	return &changefeed.Subject{
 		Feed: archive.feedOf(s.folder()), Clusters: s.scheduledClusters(), Units: s.Units, KeptFrom: s.firstKeptDay(), Backups: feedBackups{&k.deps, s},
-		IsOptional: s.IsBackedUpByDefault(),
+		IsOptional: s.IsBackedUpByDefault(), LeaderAhead: changefeed.LeaderAhead(k.deps.SiteClocks()),
 	}
 }
 

@@ -46,7 +46,7 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	base, err := j.newestOf(ctx, func(b Backup) bool {
 		// Use times to decide whether the changes cover a backup, because the sequence numbers are what this check is
 		// testing.
-		isCovered := b.CreatedAt.After(j.subject.firstKeptDay()) && record.CompleteUntil.Sub(b.CreatedAt) > compareAfter
+		isCovered := b.CreatedAt.After(j.subject.firstKeptDay()) && record.LastRead().Sub(b.CreatedAt) > compareAfter
 		if b.Merged || b.position.Epoch != record.Epoch || !isCovered {
 			return false
 		}

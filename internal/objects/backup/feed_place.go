@@ -65,7 +65,7 @@ func (p feedPlace) PutCompressed(ctx context.Context, name, header string, write
 		return err
 	}
 	folder, name := path.Split(path.Join(p.folder, name))
-	if err := p.archive.put(ctx, p.to, folder, name, own.size, io.NewSectionReader(own.file, 0, own.size)); err != nil {
+	if err := p.archive.put(ctx, p.to, folder, name, own.size, own.file); err != nil {
 		return p.explain(err)
 	}
 	return p.explain(verify(ctx, p.to.in(folder), name, sum, io.Discard))

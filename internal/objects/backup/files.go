@@ -17,6 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // The files of a backup are in the folder objects/DEPLOYMENT/PROJECT@CREATED/CLUSTER of a destination:
@@ -80,6 +81,17 @@ var (
 // IsID reports whether a text has the shape of a backup's id.
 func IsID(text string) bool { return idPattern.MatchString(text) }
 
+// TimeOfMergedID returns the time of the last change in the merged backup with this id. It returns the zero time if no
+// merged backup can have the id, as is so for most others, because the times of changes are whole seconds.
+func TimeOfMergedID(id string) time.Time {
+	text, _, _ := strings.Cut(id, "-")
+	at, _ := time.Parse(idTime, text) // IsID checks the rest
+	if !IsID(id) || !strings.HasPrefix(id, idPrefix(at)) {
+		return time.Time{}
+	}
+	return at
+}
+
 // listTimeout limits the listing of a folder.
 const listTimeout = 2 * time.Minute
 
@@ -130,6 +142,8 @@ type Backup struct {
 	// collected since. It is set only if that time lies in a long period in which the site's changes were not
 	// collected.
 	Outage *changefeed.Outage
+	// Recipe is set if this is only the preview of a merged backup, which has no files yet; see Archive.MergePreviewed.
+	Recipe *storage.MergeRecipe
 	// incarnation distinguishes the backup's deployment from other deployments that have had the same key; see
 	// incarnationOf.
 	incarnation string

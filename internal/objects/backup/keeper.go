@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -73,6 +74,8 @@ type keeper struct {
 	mayHaveLast map[string]bool
 	behind      map[string]string
 	saved       map[string]time.Time
+	// lastReads goes to the change collector.
+	lastReads chan changefeed.LastRead
 	// decided is nil until the change collector has reported its status for the first time.
 	decided map[string]string
 }

@@ -23,8 +23,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// clockError is how far the wrong clocks are off. A leader can't know that its own is fast, so the judges allow for that.
-const clockError = 16 * time.Minute
+// clockError is how far the wrong clocks are off. With fewer than outvotingShops, a leader can't know that its own is
+// fast, so the judges then allow for that.
+const clockError, outvotingShops = 16 * time.Minute, 3
 
 // lives is a chain whose shops open and close. Each sale is a receipt with its own id.
 type lives struct {
@@ -33,8 +34,10 @@ type lives struct {
 	open map[string]bool
 	// tenures has the feeds, the oldest first.
 	tenures []tenure
-	// fast has the spans of the times that a fast clock has written, or has passed over.
-	fast [][2]time.Time
+	// fast has the spans of the times that a fast clock has written, or has passed over, while too few shops were open.
+	// outvoted counts the other fast clocks.
+	fast     [][2]time.Time
+	outvoted int
 	// whole counts the periods that were whole, and restored the restores that were not refused.
 	whole, restored int
 }
@@ -74,11 +77,17 @@ func playLives(c *chain) {
 		l.sell(4)
 		l.judgeRestores()
 	}
+	for len(l.open) < outvotingShops {
+		l.openShop()
+		l.reconnect()
+	}
+	l.sell(int(clockError.Minutes())) // no earlier allowance must cover the next clock
+	l.misdate(clockError)
 	calm := time.Now().Add(time.Minute).Truncate(time.Minute)
 	l.sell(10)
 	l.judgePeriods()
-	if open := l.query(l.tenures[len(l.tenures)-1], calm, calm.Add(5*time.Minute)); len(open) > 0 || l.whole == 0 || l.restored == 0 {
-		c.Errorf("the query prints %v for a calm period, after %d whole periods and %d restores", open, l.whole, l.restored)
+	if open := l.query(l.tenures[len(l.tenures)-1], calm, calm.Add(5*time.Minute)); len(open) > 0 || min(l.whole, l.restored, l.outvoted) == 0 {
+		c.Errorf("the query prints %v for a calm period, after %d whole periods, %d restores and %d outvoted clocks", open, l.whole, l.restored, l.outvoted)
 	}
 }
 
@@ -187,17 +196,24 @@ func (l *lives) beginFeed() {
 var stamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
 // misdate lets a leader write for some minutes, and then changes its files to what a wrong clock would have written. A
-// test has only one clock.
+// test has only one clock, so that is the leader's, and the shops' clocks seem off by as much.
 func (l *lives) misdate(by time.Duration) {
 	l.must(l.scheduler.BackUpBeforeChange(l.Context(), "till", l.drawShop(), 1))
 	l.pass(time.Second)
+	l.withoutLeader(func() { l.siteClocks = slices.Repeat([]time.Duration{-by}, len(l.open)) })
 	began, dir := time.Now().UTC(), l.tenures[len(l.tenures)-1].dir
+	// The leader has written the times after began, or the shops' times for them.
+	isOwn := func(at time.Time) bool { return !at.Before(began) || by > 0 && at.Sub(began.Add(-by)).Abs() < by/2 }
+	shifted := func(at time.Time) time.Time {
+		if isOwn(at) {
+			return at.Add(by)
+		}
+		return at
+	}
 	shift := func(text []byte) []byte {
 		return stamp.ReplaceAllFunc(text, func(own []byte) []byte {
-			if at, _ := time.Parse(time.RFC3339, string(own)); at.After(began) {
-				return at.Add(by).AppendFormat(nil, time.RFC3339)
-			}
-			return own
+			at, _ := time.Parse(time.RFC3339, string(own))
+			return shifted(at).AppendFormat(nil, time.RFC3339)
 		})
 	}
 	l.sell(5)
@@ -212,10 +228,25 @@ func (l *lives) misdate(by time.Duration) {
 				l.must(errors.Join(err, packed.Close(), os.Remove(name), os.MkdirAll(filepath.Dir(wrong), 0o700), os.WriteFile(wrong, file.Bytes(), 0o600)))
 			}
 		}
-		index, err := os.ReadFile(filepath.Join(dir, indexName))
-		l.must(errors.Join(err, os.WriteFile(filepath.Join(dir, indexName), shift(index), 0o600)))
-		if by > 0 {
+		index := l.indexIn(dir)
+		for site := range l.open {
+			record := index.Sites[site]
+			record.CompleteUntil = shifted(record.CompleteUntil)
+			index.Sites[site] = record
+		}
+		text, err := json.Marshal(index)
+		l.must(errors.Join(err, os.WriteFile(filepath.Join(dir, indexName), text, 0o600)))
+		l.siteClocks = nil
+		switch {
+		case by > 0 && len(l.open) < outvotingShops:
 			l.fast = append(l.fast, [2]time.Time{began, time.Now().Add(by)})
+		case by > 0:
+			l.outvoted++
+			for site := range l.open {
+				if until := index.Sites[site].CompleteUntil; until.After(time.Now()) {
+					l.Fatalf("%s is whole until %v, which is yet to come", site, until)
+				}
+			}
 		}
 		l.judgePeriods()
 		l.judgeRestores()
@@ -233,13 +264,16 @@ func (l *lives) trusted(at time.Time) time.Time {
 	return at
 }
 
+func (l *lives) indexIn(dir string) (index changefeed.Index) {
+	text, err := os.ReadFile(filepath.Join(dir, indexName))
+	l.must(err)
+	l.must(json.Unmarshal(text, &index))
+	return index
+}
+
 // query is that of the manual.
 func (l *lives) query(feed tenure, from, to time.Time) (sites []string) {
-	text, err := os.ReadFile(filepath.Join(feed.dir, indexName))
-	l.must(err)
-	var index changefeed.Index
-	l.must(json.Unmarshal(text, &index))
-	for site, r := range index.Sites {
+	for site, r := range l.indexIn(feed.dir).Sites {
 		existed := r.Since.Before(to) && (r.LeftAt.IsZero() || !r.LeftAt.Before(from))
 		hasGap := slices.ContainsFunc(r.EndedEpochs, func(e changefeed.EndedEpoch) bool { return e.GapUntil.After(from) && e.CompleteUntil.Before(to) })
 		if existed && (r.CompleteUntil.Before(to) || hasGap) {

@@ -26,6 +26,11 @@ type ExportFunc func(ctx context.Context, to objects.Output) (int, error)
 // each day.
 const packingLevel = 2
 
+func newPacker(to io.Writer) *gzip.Writer {
+	packer, _ := gzip.NewWriterLevel(to, packingLevel) // the level is valid
+	return packer
+}
+
 // storeTimeout limits a call to the store, or a removal after a failure.
 const storeTimeout = 10 * time.Second
 
@@ -160,7 +165,7 @@ func (a *Archive) pack(ctx context.Context, b *Backup, export ExportFunc, to obj
 func (a *Archive) spoolPacked(name string, write func(io.Writer) error) (_ spooled, sum string, _ error) {
 	hash := sha256.New()
 	own, err := a.spool(func(file io.Writer) error {
-		packed, _ := gzip.NewWriterLevel(io.MultiWriter(file, hash), packingLevel) // the level is valid
+		packed := newPacker(io.MultiWriter(file, hash))
 		packed.Name = name
 		return cmp.Or(write(packed), packed.Close())
 	})
@@ -201,7 +206,7 @@ func (a *Archive) noteAtAny(ctx context.Context, b Backup, text string, suffixes
 // store uploads a backup, reads it back, and writes its receipt, the checksum file that makes the backup visible. The
 // pins and marker files are written before the receipt, so that a crash cannot leave a visible backup without them.
 func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string, wentBack time.Time) (pinned []Backup, _ error) {
-	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
+	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, file); err != nil {
 		return nil, err
 	}
 	note := func(name, text string) error { return a.note(ctx, d, b, strings.TrimPrefix(name, b.ID), text) }

@@ -11,11 +11,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // Between backups, the leader collects each site's changed objects in a "change feed". A merge applies those changes to
@@ -29,12 +31,46 @@ var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record 
 // until is zero. It returns base itself if there are no such changes. It fails rather than leave a change out. d is nil
 // if the deployment has been deleted.
 func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
-	return a.merge(ctx, d, base, until, func(*changefeed.Merge) {})
+	return a.merge(ctx, base, mergeOptions{deployment: d, until: until})
 }
 
-// merge implements Merge. Before it reads the feed's files, it passes the changefeed.Merge to reads, so that the caller
-// can follow the progress.
-func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time, reads func(*changefeed.Merge)) (Backup, error) {
+// MergePreviewed makes the merged backup that a preview has described, unless it exists already. The result has the id
+// and the objects of the preview, even if later changes were collected meanwhile.
+func (a *Archive) MergePreviewed(ctx context.Context, d *model.Deployment, folder string, previewed model.ObjectBackup, recipe storage.MergeRecipe) (Backup, error) {
+	if made, err := a.Find(ctx, keyOf(folder), folder, previewed); err == nil && !made.Damaged {
+		return made, nil
+	}
+	base, err := a.Find(ctx, keyOf(folder), folder, model.ObjectBackup{ID: recipe.Base, Cluster: previewed.Cluster})
+	if err != nil {
+		return base, err
+	}
+	b, err := a.merge(ctx, base, mergeOptions{deployment: d, upTo: recipe.Shards})
+	if err == nil && b.ID != previewed.ID {
+		err = model.Errorf(model.CodeConflict, "the collected changes no longer give backup %s; request the restore again", previewed.ID)
+	}
+	return b, err
+}
+
+// keyOf returns the key of the deployment that a folder of backups belongs to.
+func keyOf(folder string) string {
+	key, _, _ := strings.Cut(folder, "/")
+	return key
+}
+
+// mergeOptions says where a merge ends, and what becomes of its result.
+type mergeOptions struct {
+	// deployment has the policy by which older merged backups are removed. It is nil if the deployment was deleted.
+	deployment *model.Deployment
+	// The merge ends at the time until, or at the sequence numbers upTo. Without either, it takes all changes.
+	until time.Time
+	upTo  map[string]uint64
+	// isPreview means that the result is only described, and not stored.
+	isPreview bool
+	// reading, unless it is nil, gets the changefeed.Merge, so that the caller can follow the progress.
+	reading *atomic.Pointer[changefeed.Merge]
+}
+
+func (a *Archive) merge(ctx context.Context, base Backup, o mergeOptions) (Backup, error) {
 	from, err := a.positionOf(ctx, base)
 	if from.Epoch == "" {
 		return base, cmp.Or(err, error(ErrNoFeed))
@@ -47,21 +83,26 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, model.Errorf(model.CodeConflict, "backup %s is dated after the last read%s, which has later writes, so a clock or a disk has gone back; "+
 			"name an earlier time, or a backup by its id", base.ID, ofCluster(base.Cluster))
 	}
-	base.Outage = f.OngoingOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), until)
+	base.Outage = f.OngoingOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), o.until)
 	if !isKnownToBeInEpoch(record, base) || !record.IsAheadOf(from) {
 		return base, nil
 	}
 	base.position = from
-	m := a.beginMerge(f, base, record, until)
+	m := a.beginMerge(f, base, record, o.until)
 	defer m.End()
-	reads(m.Merge)
+	if o.upTo != nil {
+		m.LimitTo(o.upTo)
+	}
+	if o.reading != nil {
+		o.reading.Store(m.Merge)
+	}
 	if err := m.Gather(ctx); err != nil {
 		return base, err
 	}
 	merged := base
 	reached, err := m.ReachedPosition()
 	if err == nil && len(m.Changes) > 0 {
-		merged, err = m.store(ctx, a, d, reached)
+		merged, err = m.finish(ctx, a, o, reached)
 	}
 	merged.Outage = cmp.Or(m.Outage(), base.Outage)
 	return merged, err
@@ -70,7 +111,7 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 // isOutOfOrder reports whether the timestamps say that backup b is newer than the collected changes, while the sequence
 // numbers say that b is older.
 func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) bool {
-	return !isKnownToBeInEpoch(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsAheadOf(at)
+	return !isKnownToBeInEpoch(record, b) && b.CreatedAt.Sub(record.LastRead()) > clockSkew && record.IsAheadOf(at)
 }
 
 // BaseOfMerge chooses the backup to which collected changes should be applied. That is normally newest. But if the site
@@ -91,7 +132,7 @@ func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup
 			continue
 		}
 		index, _ := a.feedOf(path.Dir(b.folder)).ReadIndex(ctx)
-		if record := index.Sites[b.Cluster]; record.Epoch == at.Epoch && record.CompleteUntil.After(newest.CreatedAt) {
+		if record := index.Sites[b.Cluster]; record.Epoch == at.Epoch && record.LastRead().After(newest.CreatedAt) {
 			return b
 		}
 	}
@@ -139,9 +180,9 @@ func (a *Archive) beginMerge(f changefeed.Feed, base Backup, record changefeed.E
 	return &merge{a.merges.Begin(f, changefeed.Base{Site: base.Cluster, Position: base.position, CreatedAt: base.CreatedAt}, record, until), base}
 }
 
-// store saves the result of the merge as a backup, unless an earlier merge has already saved the same result. The
+// finish stores or previews the result of the merge, unless an earlier merge has already stored the same result. The
 // backup's id is derived from its content, so equal merges get equal ids.
-func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reached objects.Position) (Backup, error) {
+func (m *merge) finish(ctx context.Context, a *Archive, o mergeOptions, reached objects.Position) (Backup, error) {
 	b := Backup{Owner: m.base.Owner, incarnation: m.base.incarnation, folder: m.base.folder}
 	b.Project, b.Cluster, b.Requested, b.Merged = m.base.Project, m.base.Cluster, true, true
 	b.CreatedAt = m.base.CreatedAt.Add(time.Second) // the clocks of nodes may differ, and it must sort after its base
@@ -154,14 +195,19 @@ func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reac
 	if volume := m.base.volume(); volume.id != "" {
 		b.marks = []string{b.ID + volume.suffix()}
 	}
-	key, _, _ := strings.Cut(b.folder, "/")
+	key := keyOf(b.folder)
 	if made, err := a.Find(ctx, key, b.folder, b.ObjectBackup); err == nil && !made.Damaged {
 		return made, nil
 	}
+	if o.isPreview {
+		b.Recipe = &storage.MergeRecipe{Base: m.base.ID, Shards: reached.Shards}
+		err := m.measure(ctx, a, &b.ObjectBackup)
+		return b, err
+	}
 	s := &Subject{}
 	s.Key = key
-	if d != nil {
-		s.Deployment = *d
+	if o.deployment != nil {
+		s.Deployment = *o.deployment
 	}
 	b, _, err := a.fill(ctx, s, b, a.Destinations, func(ctx context.Context, to objects.Output) (int, error) {
 		to.OnPosition(reached)
@@ -171,6 +217,19 @@ func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reac
 		return m.base, err
 	}
 	return b, nil
+}
+
+// measure gives b the figures that the stored result would have.
+func (m *merge) measure(ctx context.Context, a *Archive, b *model.ObjectBackup) (err error) {
+	packed := newPacker(writerFunc(func(p []byte) (int, error) {
+		b.Size += int64(len(p))
+		return len(p), nil
+	}))
+	if b.Objects, err = m.write(ctx, a, packed); err != nil {
+		return err
+	}
+	b.Published, err = a.countPublished(ctx, keyOf(m.base.folder), b.Cluster)
+	return cmp.Or(err, packed.Close())
 }
 
 // write writes the objects of the base and the changes, in the order of an export.
@@ -219,7 +278,7 @@ func (a *Archive) SetChangesUntil(ctx context.Context, owner string, list []Back
 		b := &list[i]
 		if record := index.Sites[b.Cluster]; b.Owner == owner && !b.isAside() {
 			delete(index.Sites, b.Cluster)
-			if b.has(positionSuffix) && record.CompleteUntil.After(b.CreatedAt) {
+			if b.has(positionSuffix) && record.LastRead().After(b.CreatedAt) {
 				b.ChangesUntil = record.CompleteUntil
 			}
 		}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
-	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -123,37 +122,6 @@ func TestANodeHasOneLargeMerge(t *testing.T) {
 			if lacks := c.judgeMerge(site, began); len(lacks) > 0 || time.Since(began) != time.Duration(i)*time.Hour {
 				c.Errorf("the merge of %s has ended after %v, and lacks %v", site, time.Since(began), lacks)
 			}
-		}
-	})
-}
-
-// Fault: A merge takes 100 seconds, and its caller can wait only ten seconds at a time.
-// Expected: One merge serves all those requests. A merge that nobody asks for again ends.
-func TestALongMergeOutlivesItsRequests(t *testing.T) {
-	inChain(t, 1, 3, "24h", func(c *chain) {
-		c.sellFor(5)
-		c.pass(3 * time.Minute)
-		c.depose()
-		c.leaders.Wait()
-		base, walks := c.list("s0")[0], make(chan bool, 9)
-		c.set(func() {
-			c.fault = func(ctx context.Context, call, name string) error {
-				if call == "walk" && strings.Contains(name, "changes") {
-					walks <- wait.For(ctx, 100*time.Second)
-				}
-				return ctx.Err()
-			}
-		})
-		ask := func() (Backup, error) { return c.MergeWithTimeout(c.Context(), 10*time.Second, nil, base, time.Time{}) }
-		if _, err := ask(); model.ReasonOf(err) != model.ReasonMergeRuns || <-walks {
-			c.Fatalf("got %v, want a merge that runs, and ends early", err)
-		}
-		b, err := ask()
-		for i := 0; i < 10 && model.ReasonOf(err) == model.ReasonMergeRuns; i++ {
-			b, err = ask()
-		}
-		if err != nil || !b.Merged || len(walks) != 1 {
-			c.Errorf("got %+v (%v) after %d listings, want one merge", b, err, len(walks))
 		}
 	})
 }

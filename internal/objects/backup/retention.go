@@ -206,11 +206,13 @@ func (b *Backup) fileNames() []string {
 
 // beingRestored returns the ids of the backups that restores of b's deployment are using.
 func (a *Archive) beingRestored(ctx context.Context, b Backup) (ids []string, _ error) {
-	key, _, _ := strings.Cut(b.folder, "/")
 	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-		records, err := storage.ObjectRestores(r, key, false)
+		records, err := storage.ObjectRestores(r, keyOf(b.folder), false)
 		for _, record := range records {
 			ids = append(ids, record.Backup.ID)
+			if record.Merge != nil {
+				ids = append(ids, record.Merge.Base)
+			}
 		}
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -33,6 +34,8 @@ type Deps struct {
 	// for a PersistentVolumeClaim, and the time of that report. The marker changes whenever the data grid writes.
 	ReadChanges func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
 	WriteMarker func(cluster, claim string) (written string, at time.Time)
+	// SiteClocks returns how far the clock of each site is ahead of this node's, as far as that is known.
+	SiteClocks func() []time.Duration
 	// IsOffline reports whether a cluster is known not to answer.
 	IsOffline func(cluster string) bool
 	// OnReportChanged is called with the key of a deployment whose backup status has changed. OnBackupStored is called
@@ -206,6 +209,7 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 		k = &keeper{
 			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), slotYielded: make(chan struct{}, 1),
 			changed: make(chan struct{}, 1), wasTouched: make(chan struct{}, 1), touched: map[string]bool{}, mayHaveLast: map[string]bool{},
+			lastReads: make(chan changefeed.LastRead),
 		}
 		s.keepers[key] = k
 		keepers.Go(func() { k.run(ctx) })

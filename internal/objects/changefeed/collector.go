@@ -59,6 +59,8 @@ type Deps struct {
 	// an epoch may have been made. That happens when a restore replaces the objects, or when the unit leaves the
 	// cluster.
 	ClustersWithFinalBackup func() []string
+	// LastReads brings the requests for last reads.
+	LastReads <-chan LastRead
 	// OnLossCheckDone is called when all ended epochs of a site have been checked for lost data. It is called before
 	// ReportStatus reports that result.
 	OnLossCheckDone func(cluster string)
@@ -77,6 +79,8 @@ type Subject struct {
 	// KeptFrom is the start of the oldest day whose changes must stay.
 	KeptFrom time.Time
 	Backups  Backups
+	// LeaderAhead is the result of the function with that name.
+	LeaderAhead time.Duration
 	// IsOptional means that changes are collected by default, and not at a user's request. A site whose guard can't
 	// read changes is then not reported as lagging.
 	IsOptional bool
@@ -134,6 +138,8 @@ type source struct {
 	finalizeAt           time.Time
 	failures             int
 	retryAt, onlineSince time.Time
+	// lastReadReady is set while a LastRead waits for its step, and closes its channel.
+	lastReadReady func()
 	// savedAt is the time up to which the site's changes are stored. If none are stored yet, it is when the collector
 	// first saw the site.
 	savedAt time.Time
@@ -160,6 +166,8 @@ func Collect(ctx context.Context, deps Deps) {
 			return
 		case finish := <-c.done:
 			finish()
+		case request := <-deps.LastReads:
+			c.takeLastRead(ctx, request)
 		case <-tick.C:
 			c.poll(ctx)
 		}
@@ -220,7 +228,7 @@ func (c *collector) noteSites(s *Subject) {
 		hasUnit[u.Cluster] = true
 		if c.sites[u.Cluster] == nil && u.Volume != nil && plan.CouldServe(*u) {
 			c.sites[u.Cluster] = &source{savedAt: time.Now()}
-			c.sites[u.Cluster].Since = earlier(u.LastTransitionTime.UTC().Truncate(time.Second), now)
+			c.sites[u.Cluster].Since = s.agreed(earlier(u.LastTransitionTime.UTC().Truncate(time.Second), now))
 		}
 	}
 	c.retired = nil
@@ -253,7 +261,7 @@ func (c *collector) loadIndex(ctx context.Context, f Feed) {
 			}
 			c.unwritten = nil
 			for cluster, record := range index.Sites {
-				c.sites[cluster] = &source{SiteRecord: record, savedAt: cmp.Or(record.CompleteUntil, time.Now())}
+				c.sites[cluster] = &source{SiteRecord: record, savedAt: cmp.Or(record.LastRead(), time.Now())}
 				if slices.ContainsFunc(record.EndedEpochs, EndedEpoch.mayNeedFinalizing) {
 					c.sites[cluster].finalizeAt = time.Now()
 				}
@@ -297,8 +305,8 @@ func (c *collector) writeFile(ctx context.Context, f Feed) {
 		return func() {
 			c.writing, c.unwritten = false, err
 			for cluster, record := range index.Sites {
-				if site := c.sites[cluster]; err == nil && !record.CompleteUntil.IsZero() && !record.CompleteUntil.Equal(site.savedAt) {
-					site.savedAt, site.missedReads = record.CompleteUntil, 0
+				if site := c.sites[cluster]; err == nil && !record.CompleteUntil.IsZero() && !record.LastRead().Equal(site.savedAt) {
+					site.savedAt, site.missedReads = record.LastRead(), 0
 				}
 			}
 			for i := 0; hasFile && i < len(reads); i++ {

@@ -80,9 +80,9 @@ func (f Feed) putFile(ctx context.Context, suffix string, write func(io.Writer) 
 // PutFullBackup adds all objects of a backup to the feed, in a file of their own. This happens at the start or the end
 // of an epoch (one unbroken write history of a site's volume). each iterates over the objects. Their lines get the
 // sequence numbers of at, a position in that history that the backup has reached.
-func (f Feed) PutFullBackup(ctx context.Context, site string, at objects.Position, each func(visit func(model.Object) error) error) error {
-	now := time.Now()
-	return f.putFile(ctx, "@"+site+wholeSuffix, func(w io.Writer) error {
+func (j *Step) PutFullBackup(ctx context.Context, at objects.Position, each func(visit func(model.Object) error) error) error {
+	site, now := j.Cluster, j.subject.agreed(time.Now())
+	return j.subject.Feed.putFile(ctx, "@"+site+wholeSuffix, func(w io.Writer) error {
 		return each(func(o model.Object) error {
 			return writeLine(w, site, at.Epoch, objects.Change{Object: o, UpToSequence: at.Shards[objects.ShardKey(o.Collection, o.Partition)], ReadAt: now}, true)
 		})

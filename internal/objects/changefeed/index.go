@@ -38,6 +38,8 @@ type EpochRecord struct {
 	objects.Position
 	// CompleteUntil is a time before which the feed has every write of the epoch.
 	CompleteUntil time.Time `json:"complete_until,omitzero"`
+	// LeaderAheadSeconds is how far CompleteUntil was set back, because the leader's clock was fast; see LeaderAhead.
+	LeaderAheadSeconds int64 `json:"leader_ahead_seconds,omitempty"`
 }
 
 // EndedEpoch is the record of an epoch that has ended, because the site's volume was replaced or rolled back.

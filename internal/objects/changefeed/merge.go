@@ -77,6 +77,8 @@ type Merge struct {
 	base   Base
 	record EpochRecord
 	until  time.Time
+	// isLimited means that the merge ends at the position in record; see LimitTo.
+	isLimited bool
 
 	// filesRead counts the feed files that have been read; see FilesRead.
 	filesRead atomic.Int64
@@ -99,6 +101,10 @@ type Merge struct {
 	next     objects.Change
 }
 
+// LimitTo makes the merge end exactly at the sequence numbers that an earlier merge has reached. A time could not
+// repeat that merge, because the files give times in whole seconds. Call LimitTo before Gather.
+func (m *Merge) LimitTo(shards map[string]uint64) { m.record.Shards, m.isLimited = shards, true }
+
 func (m *Merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
 
 // Gather reads the feed files that the merge needs. A file's name gives only the time at which it was written, so the
@@ -115,7 +121,7 @@ func (m *Merge) Gather(ctx context.Context) error {
 	}
 	// Stop early only if the feed's record says that the changes are complete up to until. Otherwise read all files,
 	// because the newest ones may contain more than the record says.
-	endsEarly := !m.until.IsZero() && !m.until.After(m.record.CompleteUntil)
+	endsEarly := m.isLimited || !m.until.IsZero() && !m.until.After(m.record.CompleteUntil)
 	if err := m.readUntil(ctx, names, func() bool { return endsEarly && isWhole() }); err != nil || isWhole() {
 		return err
 	}
@@ -202,7 +208,7 @@ func (m *Merge) read(ctx context.Context, names []string) error {
 func (m *Merge) add(changes []objects.Change) error {
 	for _, c := range changes {
 		shard, at := objects.ShardKey(c.Collection, c.Partition), AddressOf(c.Object)
-		if c.UpToSequence <= m.base.Shards[shard] {
+		if c.UpToSequence <= m.base.Shards[shard] || m.isLimited && c.UpToSequence > m.record.Shards[shard] {
 			continue
 		}
 		if m.spans[shard] == nil {

@@ -1,6 +1,7 @@
 package changefeed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -31,6 +32,8 @@ type Step struct {
 
 	subject      *Subject
 	isFinalizing bool
+	// onAwaitingEnd is set in a last read; see objects.ChangeRead.OnAwaitingEnd.
+	onAwaitingEnd func()
 	// lines holds the changes that go into the next periodic file, which all sites share. The step sets grid, readAt
 	// and written when it contacts the guard; the collector then copies them to the fields of the same names in its
 	// source for the site.
@@ -42,8 +45,10 @@ type Step struct {
 
 // RequestChanges sends a request for changes to the site's guard, and returns the position that the answer reaches.
 func (j *Step) RequestChanges(ctx context.Context, read objects.ChangeRead) (objects.Position, error) {
-	read.Grid, read.OnSlow, j.readAt = j.grid, j.OnSlow, time.Now()
+	began := time.Now()
+	read.Grid, read.OnSlow, read.OnAwaitingEnd = j.grid, j.OnSlow, j.onAwaitingEnd
 	err := j.subject.Backups.ReadChanges(ctx, j.Cluster, &read)
+	j.readAt = cmp.Or(read.GridEndedAt, began)
 	j.grid, j.written, j.VolumeID = read.Grid, read.WriteMarker, read.VolumeID
 	return read.ReachedPosition, err
 }
@@ -57,7 +62,8 @@ func read(ctx context.Context, j *Step) error {
 		j.Record.EpochRecord = EpochRecord{}
 		return nil
 	}
-	j.Record.EpochRecord = EpochRecord{reached, j.readAt.UTC().Truncate(time.Second)}
+	j.Record.Position = reached
+	j.Complete(&j.Record.EpochRecord, j.readAt)
 	return err
 }
 
@@ -67,7 +73,7 @@ func (j *Step) CollectSince(ctx context.Context, from EpochRecord) (reached obje
 	f := j.subject.Feed
 	err := f.Storage.Spool(func(w io.Writer) (err error) {
 		reached, err = j.RequestChanges(ctx, objects.ChangeRead{From: from.Position, OnChange: func(c objects.Change) error {
-			c.PreviousReadAt = from.CompleteUntil
+			c.ReadAt, c.PreviousReadAt = j.subject.agreed(c.ReadAt), from.CompleteUntil
 			return writeLine(w, j.Cluster, from.Epoch, c, false)
 		}})
 		return err
@@ -108,6 +114,11 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 		job := &Step{subject: s, Cluster: cluster, Record: site.SiteRecord, grid: site.grid}
 		job.Record.EndedEpochs = slices.Clone(site.EndedEpochs)
 		switch {
+		case site.lastReadReady != nil && !runs: // the unit has not waited any longer
+			site.lastReadReady = nil
+		case site.lastReadReady != nil:
+			c.startStep(ctx, site, job, c.deps.ReadSemaphore, 0, readLast(site.lastReadReady))
+			site.lastReadReady = nil
 		case !site.finalizeAt.IsZero() && !time.Now().Before(site.finalizeAt):
 			site.finalizeAt, job.isFinalizing = time.Time{}, true
 			c.startStep(ctx, site, job, c.deps.BackupSemaphore, 0, s.Backups.FinalizeEpochs)
@@ -115,7 +126,7 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 		case site.Epoch == "":
 			job.RetiredSites = c.retired
 			c.startStep(ctx, site, job, c.deps.BackupSemaphore, 0, s.Backups.BeginEpoch)
-		case site.hasNews(c.deps.WriteMarker(cluster, claim)) && c.size < maxPendingBytes:
+		case c.hasNews(s, site, cluster, claim) && c.size < maxPendingBytes:
 			toRead = append(toRead, job)
 		}
 	}
@@ -134,10 +145,10 @@ func (c *collector) startSteps(ctx context.Context, s *Subject) {
 	}
 }
 
-// hasNews reports whether the site's changes must be read. written is the marker in the site's last report, which
-// changes whenever the data grid writes, and at is the time of that report. If the report shows no new writes, hasNews
-// advances CompleteUntil to at.
-func (site *source) hasNews(written string, at time.Time) bool {
+// hasNews reports whether a site's changes must be read. The site's last report has a marker that changes whenever the
+// data grid writes. If it shows no new writes, hasNews advances CompleteUntil to the time of that report.
+func (c *collector) hasNews(s *Subject, site *source, cluster, claim string) bool {
+	written, at := c.deps.WriteMarker(cluster, claim)
 	switch {
 	case site.readAt.IsZero(), site.failures > 0:
 		return true
@@ -146,7 +157,7 @@ func (site *source) hasNews(written string, at time.Time) bool {
 	case written == "" || written != site.written:
 		return true
 	}
-	site.CompleteUntil = at.UTC().Truncate(time.Second)
+	s.complete(&site.EpochRecord, at)
 	return false
 }
 
@@ -188,6 +199,9 @@ func (c *collector) finishStep(site *source, job *Step, err error) {
 	hasEnded := site.Epoch != "" && job.Record.Epoch == ""
 	if site.Epoch != job.Record.Epoch { // a merge reads the files and sites.json, and a person may wait for it
 		c.fileAt = time.Time{}
+	}
+	if job.onAwaitingEnd != nil { // the unit's record may outlast its pod, and no further read must fail meanwhile
+		c.fileAt, site.retryAt = time.Time{}, time.Now().Add(c.deps.FileInterval)
 	}
 	switch {
 	case job.AwaitsRestore:

@@ -2,6 +2,7 @@ package grids
 
 import (
 	"context"
+	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
@@ -46,6 +47,12 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 	}
 	read.ReachedPosition, read.WriteMarker = objects.Position{Epoch: read.From.Epoch, Shards: map[string]uint64{}}, g.written
 	read.VolumeID = g.volumeID
+	if read.OnAwaitingEnd != nil {
+		if err := g.guard.AwaitGridEnd(ctx, read.OnAwaitingEnd); err != nil {
+			return err
+		}
+		read.GridEndedAt = time.Now()
+	}
 	for _, name := range m.ownShards() {
 		if read.ReachedPosition.Shards[objects.ShardKey(name.Collection, name.Partition)], err = g.guard.ReadChanges(ctx, g.locate(name), read, m.LargePermit.admit); err != nil {
 			return err

@@ -55,7 +55,11 @@ func (j *job) advance(before note) (reached, error) {
 	tornIn, wasTorn := n.TornIn[shard]
 	// Another session may have advanced the epoch note since we took our snapshot. So compare the files with before,
 	// the note as it was ahead of the snapshot.
-	wentBack := j.After > n.Shards[shard] || next < before.Shards[shard]
+	lostWrites := next < before.Shards[shard]
+	if lostWrites {
+		return reached{}, j.voidDeliveries()
+	}
+	wentBack := j.After > n.Shards[shard]
 	wasCut := wasTorn && (!isTorn || tornIn != j.Shard.Process)
 	if n.Epoch != j.Epoch || wentBack || wasCut {
 		return reached{}, nil
@@ -125,7 +129,7 @@ func (j *job) sendChanges(ctx context.Context) error {
 			if why != "" { // each backup names it
 				return nil
 			}
-			line = o.AppendJSON(line[:0])
+			line = encodeInto(line, o)
 			return j.send(kind, line)
 		}
 		if err := j.read(ctx, o, send); err != nil || isSent || !o.IsDeleted {

@@ -131,3 +131,21 @@ func TestAnEpochEnds(t *testing.T) {
 		})
 	}
 }
+
+// Fault: The data grid's files are emptied under a running guard.
+// Expected: The read that finds the loss also voids what was delivered.
+func TestLostFilesVoidTheDeliveries(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f := follow(w)
+		w.ledger = Ledger{HighestStamp: 7, Entries: []LedgerEntry{{ID: "p1", Name: "prices"}}}.text()
+		f.want("")
+		if ParseLedger(w.ledger).EntryFor("prices").ID != "p1" {
+			w.Errorf("an ordinary read has left the ledger %s", w.ledger)
+		}
+		clear(w.files["b0"])
+		_, err := f.read(false)
+		if ledger := ParseLedger(w.ledger); !errors.Is(err, objects.ErrEpochEnded) || len(ledger.Entries) > 0 || ledger.HighestStamp != 7 {
+			w.Errorf("got %v, and the ledger %s", err, w.ledger)
+		}
+	})
+}

@@ -47,6 +47,19 @@ func (j *job) changeLedger() (string, error) {
 	return ledger.text(), j.source.SetLedger(ledger.text())
 }
 
+// voidDeliveries empties the Ledger, because the data grid's files have lost writes while the guard's own files stayed.
+// All publications are then delivered again.
+func (j *job) voidDeliveries() error {
+	defer j.deliveries.lock()()
+	j.deliveries.session = nil
+	ledger := ParseLedger(j.source.Ledger())
+	if len(ledger.Entries) == 0 {
+		return nil
+	}
+	ledger.Entries = nil
+	return j.source.SetLedger(ledger.text())
+}
+
 func (j *job) merge(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	defer j.deliveries.lock()()
 	if j.deliveries.session != j.wire {

@@ -55,7 +55,7 @@ func (j *job) compareRanges(ctx context.Context) (differing []int, _ error) {
 		if err := judgeBefore(o.ID, false); err != nil || j.Ranges[at].Count == 0 {
 			return cmp.Or(err, errEnough) // the node has nothing from here on
 		}
-		line = append(append(o.AppendJSON(line[:0]), '\n'), why...) // an unreadable object makes its range differ
+		line = append(append(encodeInto(line, o), '\n'), why...) // an unreadable object makes its range differ
 		hash.Write(line)
 		return nil
 	})
@@ -86,7 +86,7 @@ func (j *job) sendRange(ctx context.Context, i int) error {
 		if why != "" {
 			return j.sendJSON(kindMissing, missing{o.ID, why})
 		}
-		line = append(o.AppendJSON(line[:0]), '\n')
+		line = append(encodeInto(line, o), '\n')
 		hash.Write(line)
 		place, isKnown := 0, false
 		if len(places) > 0 {

@@ -3,6 +3,7 @@ package guarded
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"sync"
@@ -18,8 +19,9 @@ type job struct {
 	source     Source
 	deliveries *deliveries
 	noting     *sync.Mutex
-	grid       objects.Shard
-	files      Snapshot
+	// grid is nil if the data grid has stopped; see lastReads.
+	grid  objects.Shard
+	files Snapshot
 	// drawn is a random sample of the ids that were read from the data grid's files. Their objects are later compared
 	// with what the data grid's API returns.
 	drawn sample
@@ -53,7 +55,7 @@ func (j *job) get(ctx context.Context) error {
 		if why != "" {
 			return errors.New(why)
 		}
-		line = o.AppendJSON(nil)
+		line = encodeInto(nil, o)
 		return errEnough
 	}); err != nil {
 		return err
@@ -88,6 +90,9 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 	case o.IsTooLarge:
 		return visit(o.Object, fmt.Sprintf("the object has more than %d bytes", model.MaxObjectBytes))
 	case o.ExactID: // the data grid would answer for another id
+	case j.grid == nil && o.IsExistenceUncertain:
+		return model.Errorf(model.CodeClusterFailed, "the volume has been full, so only the data grid could tell which writes it has taken")
+	case j.grid == nil: // its next start serves these entries too, even those of a write that it has not finished
 	case o.IsContentUncertain:
 		served, isServed, err := j.grid.Get(ctx, o.ID, model.MaxObjectBytes)
 		if err != nil || !isServed && !o.Hidden {
@@ -96,6 +101,7 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 		if isServed {
 			o.Object = served
 		}
+	case o.Size() > maxVerifiedBytes: // reading it again for a sample would double its memory
 	case j.drawn.add(o.ID) == 1:
 		// Verify the first object at once, so that a change in the platform's file encoding is detected before the node
 		// has received any line.
@@ -105,6 +111,16 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 	}
 	o.Collection, o.Partition = j.Named, j.Shard.Partition
 	return visit(o.Object, "")
+}
+
+// encodeInto returns an object's line, in buffer if that is large enough. Otherwise it makes room for all values in
+// base64 at once: a buffer that grows step by step would hold a large object several times, and a guard has little memory.
+func encodeInto(buffer []byte, o model.Object) []byte {
+	const members = 1 << 10
+	if size := base64.StdEncoding.EncodedLen(o.Size()) + members; size > cap(buffer) {
+		buffer = make([]byte, 0, size)
+	}
+	return o.AppendJSON(buffer[:0])
 }
 
 func (j *job) digest(ctx context.Context) error {

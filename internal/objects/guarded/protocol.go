@@ -41,8 +41,8 @@ const (
 // The operations of a request.
 const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "export", "digest", "import", "load"
 
-// opChanges reads the changes of a shard.
-const opChanges = "changes"
+// opChanges reads the changes of a shard. opAwaitEnd waits until the data grid has stopped for good.
+const opChanges, opAwaitEnd = "changes", "await-end"
 
 // These operations are the steps of delivering a publication (a file of objects that each site shall have).
 const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"

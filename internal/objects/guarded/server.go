@@ -92,6 +92,7 @@ type Server struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	deliveries deliveries
+	lastReads  lastReads
 	// noting serializes the updates of the epoch note (see Source.EpochNote). It is held from reading the note until
 	// writing it.
 	noting sync.Mutex
@@ -106,7 +107,7 @@ type Server struct {
 func NewServer(source Source) *Server {
 	s := &Server{source: source, sessions: map[[sessionIDBytes]byte]*resumable.Stream{}, busyAt: time.Now()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	s.deliveries.busy = make(chan struct{}, 1)
+	s.deliveries.busy, s.lastReads.gridEnded = make(chan struct{}, 1), make(chan struct{})
 	return s
 }
 
@@ -201,10 +202,15 @@ func (s *Server) answer(ctx context.Context, w *wire) error {
 	if err := json.Unmarshal(payload, &j.request); err != nil {
 		return err
 	}
-	if j.Op == opChanges {
+	if j.Op == opChanges || j.Op == opAwaitEnd {
 		w.compression = forChanges
 	}
-	if j.Op == opBegin || j.Op == opFinish {
+	switch {
+	case j.Op == opAwaitEnd:
+		return s.lastReads.await(ctx, w)
+	case j.Op == opChanges && s.lastReads.hasGridEnded():
+		return j.changes(ctx)
+	case j.Op == opBegin, j.Op == opFinish:
 		ledger, err := j.changeLedger()
 		if err != nil {
 			return err

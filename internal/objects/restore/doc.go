@@ -2,7 +2,7 @@
 // a record (storage.ObjectRestore), and the leader's [Restorer] runs its steps:
 //
 //  1. Filling: a temporary, isolated data grid writes the backup to a second claim (PersistentVolumeClaim), while the
-//     class keeps serving (fill.go).
+//     class keeps serving (fill.go). A restore to a time first merges that backup (merge.go).
 //  2. Switching: the second claim becomes the live one, and the unit's data grid moves there.
 //  3. Saving: an isolated data grid reads the replaced claim into a backup (save.go).
 //
@@ -14,7 +14,7 @@
 // replaced objects is deleted only by a later restore, and only once a backup has them. Each step is recorded before it
 // begins and may be repeated, so any leader can continue.
 //
-// Package crm/kube makes the calls to Kubernetes, and package crm/rollout delays changes to the unit meanwhile.
+// Package choice decides which backup a user means. Package crm/kube makes the calls to Kubernetes, and package crm/rollout delays changes to the unit meanwhile.
 //
 // Goroutines: Restorer.Lead owns them, and waits for them before it returns.
 package restore

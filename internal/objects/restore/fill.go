@@ -118,7 +118,7 @@ func (w *worker) checkBackup(ctx context.Context, f *facts) error {
 	if err == nil {
 		w.filling.export, err = w.Archive.VerifyAndOpen(ctx, b)
 	}
-	if code := model.CodeOf(err); code == model.CodeNotFound || code == model.CodeConflict {
+	if isLasting(err) {
 		return finalError{err}
 	}
 	return err

@@ -129,6 +129,8 @@ func (w *worker) runStep(ctx context.Context, f *facts) error {
 		return w.record(ctx, f, model.RestoreCanceled, "the cluster was deleted")
 	case f.Step == model.RestoreFilling && objection != "":
 		return w.record(ctx, f, model.RestoreCanceling, objection)
+	case f.Step == model.RestoreFilling && f.Merge != nil:
+		return w.merge(ctx, f)
 	case w.IsOffline(w.cluster):
 		w.releaseSlot()
 		w.unreadableSince = time.Time{}

@@ -153,4 +153,5 @@ var table = []Metric{
 	{"oprc_webhook_deliveries_total", Counter, "`webhook`, `result`: ok, failed", "Delivery attempts."},
 	{"oprc_webhook_lost_events_total", Counter, "`webhook`", "Events displaced by newer ones before delivery, or refused for a day."},
 	{"oprc_webhook_waiting_seconds", Gauge, "`webhook`", "Age of the oldest undelivered event; 0 without one, and on followers."},
+	{"oprc_writes_refused", Gauge, "", "1 while a write to this node would fail; `/health` says why."},
 }

@@ -58,6 +58,9 @@ func (p *Platform) EndedGrids() []EndedGrid {
 func (c *Cluster) endGrid(ending *pod) {
 	p := c.platform
 	for _, s := range ending.grid {
+		if ending.claim != nil && !ending.deleted.IsZero() {
+			ending.stopped = append(ending.stopped, s.frozen())
+		}
 		c.closeDisk(s)
 		rest := slices.DeleteFunc(slices.Clone(p.grids[s.Name]), func(other *gridCollection) bool { return other == s })
 		p.grids[s.Name] = rest
@@ -117,4 +120,11 @@ func lostWith(state object, at address, rest []*gridCollection) (objects, writes
 		return 0, 0 // it was deleted, so nothing is lost
 	}
 	return objects, max(1, state.writes-best.writes)
+}
+
+// frozen returns a copy of a collection that keeps its objects when the data grid stops.
+func (s *gridCollection) frozen() *gridCollection {
+	kept := *s
+	kept.objects = maps.Clone(s.objects)
+	return &kept
 }

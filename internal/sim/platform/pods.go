@@ -34,6 +34,8 @@ type pod struct {
 	orphan bool
 	// grid holds the collections of a data grid's pod, while its container runs.
 	grid []*gridCollection
+	// stopped holds those collections once the pod is deleted and the data grid has stopped, for the guard's last read.
+	stopped []*gridCollection
 	// gridEnded is closed and set to nil when the data grid stops. The first call to Cluster.Process creates it.
 	gridEnded chan struct{}
 	// loader opens the data grid's shards, if the data grid has WebAssembly modules.

@@ -19,6 +19,27 @@ type Process struct {
 
 	cluster *Cluster
 	pod     *pod
+	// isGuard means that calls go on working on a deleted pod; see AsGuard.
+	isGuard bool
+}
+
+// AsGuard returns the process as its guard sees it. The guard of a deleted pod outlives the data grid, and still reads
+// its files.
+func (g Process) AsGuard() Process {
+	g.isGuard = true
+	return g
+}
+
+// IsDeleted reports whether the pod of the process was deleted.
+func (g Process) IsDeleted() bool {
+	g.cluster.platform.enter()
+	defer g.cluster.platform.mu.Unlock()
+	return !g.pod.deleted.IsZero()
+}
+
+// isOutlived reports whether a guard reads the files of a data grid that has stopped. The platform must be locked.
+func (g Process) isOutlived() bool {
+	return g.isGuard && g.Ended != g.pod.gridEnded && !g.pod.deleted.IsZero()
 }
 
 // Process returns the data grid that runs in a pod now.
@@ -42,7 +63,7 @@ func (c *Cluster) Process(pod string) (Process, error) {
 func (g Process) do(fn func() error) error {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
-	if g.Ended != g.pod.gridEnded {
+	if g.Ended != g.pod.gridEnded && !g.isOutlived() {
 		return ErrEnded
 	}
 	return fn()
@@ -50,7 +71,11 @@ func (g Process) do(fn func() error) error {
 
 // open returns what the process holds of a collection, or nil unless the partition is open there.
 func (g Process) open(collection string, partition uint32) *gridCollection {
-	for _, s := range g.pod.grid {
+	held := g.pod.grid
+	if g.isOutlived() {
+		held = g.pod.stopped
+	}
+	for _, s := range held {
 		if s.Name == collection && len(s.shards[partition]) > 0 {
 			return s
 		}

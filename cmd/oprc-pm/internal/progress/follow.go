@@ -14,9 +14,12 @@ import (
 func follow(ctx context.Context, c *client.Client, since uint64, kinds []storage.Kind,
 	look func(index uint64) (done bool, at uint64, err error), concerns func(client.Change) bool,
 ) error {
-	for {
+	for hasAnswered := since > 0; ; hasAnswered = true {
 		began := time.Now()
 		done, at, err := look(since)
+		if hasAnswered && OutlastsOutage(ctx, err) {
+			continue
+		}
 		if err != nil || done {
 			return err
 		}

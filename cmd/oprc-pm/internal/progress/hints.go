@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -50,4 +51,10 @@ func (h *Hints) Next() (client.Change, error) {
 func (h *Hints) Close() {
 	h.silence.Stop()
 	h.stream.Close()
+}
+
+// OutlastsOutage reports whether a command that waits should read the state again after err, because no node could
+// answer. The work goes on when the control plane is back, so only the command's own time limit ends the wait.
+func OutlastsOutage(ctx context.Context, err error) bool {
+	return err != nil && model.CodeOf(err) == model.CodeUnavailable && wait.For(ctx, time.Second)
 }

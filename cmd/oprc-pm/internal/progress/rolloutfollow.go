@@ -28,6 +28,8 @@ type follower struct {
 	first, given uint64
 	said         string
 	secrets      missingSecrets
+	// awaitsUnits means that the rollout is over, but not all of its units run.
+	awaitsUnits bool
 }
 
 // followRollout prints the state of a rollout whenever it changes, to its end.
@@ -46,7 +48,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		return isOver, at, err
 	}, f.concerns)
 	switch lead := f.last.lead(); {
-	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) && f.last.any(isStartingAgain):
+	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) && (f.awaitsUnits || f.last.any(isStartingAgain)):
 		return cli.Timeoutf("after %v the rollout of %s is complete, but not all of its units run; oprc-pm get units says why", wait, f.last.name())
 	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver):
 		why := cli.Cell(cmp.Or(lead.Summary().Why, "no reason is given"))
@@ -104,7 +106,13 @@ func (f *follower) look(ctx context.Context, index uint64) (isOver bool, _ error
 	}
 	// awaitRestart follows a restart of functions, and knows more about it.
 	isAwaited := func(d model.Deployment) bool { return isStartingAgain(d) && len(restarting(ctx, f.c, d)) == 0 }
-	return revisiontext.RolloutOver(lead) && !f.last.any(isAwaited), nil
+	isUnasked := func(d model.Deployment) bool { return f.p.ranOnFormerMachine(ctx, f.c, d) }
+	if !revisiontext.RolloutOver(lead) {
+		f.awaitsUnits = false
+		return false, nil
+	}
+	f.awaitsUnits = f.last.any(isAwaited) || lead.RolloutStatus.Phase == model.RolloutComplete && f.last.any(isUnasked)
+	return !f.awaitsUnits, nil
 }
 
 // isStartingAgain reports whether units of a complete rollout do not run yet, for example on the new machine of a site.

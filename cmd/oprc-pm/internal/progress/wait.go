@@ -121,7 +121,7 @@ func (r *rollout) run(ctx context.Context) error {
 		if err == nil {
 			err = r.follow(ctx, time.Since(began))
 		}
-		if !errors.Is(err, ErrReadAgain) {
+		if !errors.Is(err, ErrReadAgain) && !OutlastsOutage(ctx, err) {
 			return err
 		}
 	}

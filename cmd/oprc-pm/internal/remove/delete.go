@@ -372,7 +372,8 @@ func (d *deletion) left(ctx context.Context, key string) string {
 // waitOne waits until a deployment is gone, or is back because it was applied again.
 func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
 	for {
-		if back, err = d.readAndWatch(ctx, key); !errors.Is(err, progress.ErrReadAgain) {
+		back, err = d.readAndWatch(ctx, key)
+		if !errors.Is(err, progress.ErrReadAgain) && !progress.OutlastsOutage(ctx, err) {
 			return back, err
 		}
 	}

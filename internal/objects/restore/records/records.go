@@ -78,7 +78,7 @@ func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b backup.
 // SetBackupAndTarget sets in a record the backup to restore, and the unit and the claims to restore it into. It fails
 // if the unit's data grid runs without its volume.
 func SetBackupAndTarget(record *storage.ObjectRestore, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) error {
-	record.Backup, record.Folder, record.RestoreClaims = RedactBackup(b), b.Folder(), claims
+	record.Backup, record.Folder, record.Merge, record.RestoreClaims = RedactBackup(b), b.Folder(), b.Recipe, claims
 	record.Unit, record.Content, record.Volume = unit.CRMID, unit.Content(), *unit.Volume
 	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
 		return model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(record.Deployment))
