@@ -16,9 +16,9 @@ type kind struct {
 
 var (
 	// kindsForRaft are the faults for servers that store their state in their own Raft log, and not in etcd.
-	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, siteKinds, operatorKinds, copyKinds, twinKinds)
+	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, siteKinds, operatorKinds, copyKinds, twinKinds, outageKinds)
 	// kinds lists all faults, grouped by target.
-	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds)
+	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds, storeOutageKinds)
 )
 
 // Kind describes a kind of fault.

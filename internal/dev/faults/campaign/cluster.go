@@ -64,6 +64,8 @@ type cluster struct {
 	// etcd holds the etcd members, if the control plane stores its state in etcd.
 	etcd []*server
 	http *http.Client
+	// outage follows the writes of the clients that retry them.
+	outage writeOutage
 
 	stop    context.CancelFunc
 	running sync.WaitGroup

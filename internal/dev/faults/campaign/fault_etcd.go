@@ -60,7 +60,7 @@ var (
 			return r.between(r.anyMember(), []*server{theLeader(ctx, r)}, cut, cut), nil
 		}},
 	}
-	kindsForEtcd = slices.Concat(etcdKinds, etcdKinds, processKinds, platformKinds, siteKinds, clockKinds, pointKinds)
+	kindsForEtcd = slices.Concat(etcdKinds, etcdKinds, processKinds, platformKinds, siteKinds, clockKinds, pointKinds, storeOutageKinds)
 )
 
 func (r *round) anyMember() *server { return r.etcd[r.random.IntN(len(r.etcd))] }

@@ -32,6 +32,8 @@ type load struct {
 	writers     []*writer
 	deployments []*deployer
 	watchers    []*watcher
+	waiter      *waiter
+	health      healthChecker
 	// restorer is the client that backs up and restores objects. It is nil if the control plane has no sites.
 	restorer *restorer
 	// operations counts the operations that ended with a known outcome.
@@ -70,6 +72,13 @@ func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 		d := &deployer{load: l, id: i, random: random(200 + i), present: map[string]bool{}}
 		l.deployments = append(l.deployments, d)
 		l.running.Go(func() { d.run(ctx) })
+	}
+	l.waiter = &waiter{deployer: &deployer{load: l, id: deploymentClients, random: random(250), present: map[string]bool{}}}
+	l.deployments = append(l.deployments, l.waiter.deployer)
+	l.running.Go(func() { l.waiter.run(ctx) })
+	l.health.cluster = c
+	for _, s := range c.servers {
+		l.running.Go(func() { l.health.run(ctx, s) })
 	}
 	for i, s := range c.sites {
 		l.running.Go(func() { s.deploy(ctx, l, 300+i, random(300+i)) })
@@ -115,7 +124,9 @@ func (l *load) writeWithRetry(ctx context.Context, random *rand.Rand, method, pa
 	for {
 		s := l.cluster.servers[random.IntN(len(l.cluster.servers))]
 		a, err := l.cluster.send(ctx, s, method, path, key, body)
-		if err == nil && a.status < 500 && a.status != http.StatusTooManyRequests {
+		isFinal := err == nil && a.status < 500 && a.status != http.StatusTooManyRequests
+		l.cluster.outage.note(isFinal)
+		if isFinal {
 			l.operations.Add(1)
 			return a, nil
 		}

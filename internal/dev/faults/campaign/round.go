@@ -50,6 +50,9 @@ type Result struct {
 	Verifications int
 	// Restores counts the restores of objects that were checked.
 	Restores int64
+	// Waits counts the commands with --wait that were checked, and HealthChecks the runs of cluster health in outages.
+	Waits        int64
+	HealthChecks int
 }
 
 // Add adds the result of another round.
@@ -60,6 +63,8 @@ func (r *Result) Add(other Result) {
 	r.Operations += other.Operations
 	r.Verifications += other.Verifications
 	r.Restores += other.Restores
+	r.Waits += other.Waits
+	r.HealthChecks += other.HealthChecks
 }
 
 func (r Result) String() string {
@@ -67,8 +72,8 @@ func (r Result) String() string {
 	for _, count := range r.FaultCounts {
 		faults += count
 	}
-	return fmt.Sprintf("%d faults of %d kinds, %d operations and %d restores of objects checked, all as it should be %d times",
-		faults, len(r.FaultCounts), r.Operations, r.Restores, r.Verifications)
+	return fmt.Sprintf("%d faults of %d kinds, %d operations, %d restores of objects, %d waits and %d answers about the health checked, all as it should be %d times",
+		faults, len(r.FaultCounts), r.Operations, r.Restores, r.Waits, r.HealthChecks, r.Verifications)
 }
 
 // minOperationsPerSecond is the minimum average number of operations per second for a round to be
@@ -133,7 +138,8 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 			return r.result, err
 		}
 	}
-	r.result.Operations = r.load.operations.Load()
+	r.result.Operations, r.result.Waits = r.load.operations.Load(), r.load.waiter.ended.Load()
+	r.result.HealthChecks, _ = r.load.health.result() // verify has reported a wrong one
 	if r.load.restorer != nil {
 		r.result.Restores = r.load.restorer.done.Load()
 	}

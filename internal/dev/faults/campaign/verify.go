@@ -75,8 +75,9 @@ func (l *load) verify(ctx context.Context, number int) error {
 	for _, s := range c.sites {
 		err = errors.Join(err, s.verify(ctx, c))
 	}
-	return errors.Join(err, until(ctx, convergeLimit, "clusters hold what is planned", func() error { return l.verifyFleet(ctx) }),
-		l.verifyJournals(ctx))
+	_, wrongHealth := l.health.result()
+	return errors.Join(err, wrongHealth, until(ctx, convergeLimit, "clusters hold what is planned", func() error { return l.verifyFleet(ctx) }),
+		until(ctx, convergeLimit, "the wait ends with its rollout", l.waiter.verify), l.verifyJournals(ctx))
 }
 
 // verifyWriters checks that one server's local state has all acknowledged writes. It first waits until the server has

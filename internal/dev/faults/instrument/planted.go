@@ -63,6 +63,10 @@ var planted = []PlantedBug{
 		"o = makeCall(ctx, cluster, c)\n\tif c.call == decision.CallDelete {\n\t\to.Err = nil\n\t}\n",
 	},
 	{
+		"problems-unsaid", "the health has no problem of the control plane as a whole",
+		"github.com/oprc/oprc-pm/storage", "clusterhealth.go", `if problem != "" {`, "if false {",
+	},
+	{
 		"term-left-out", "clusters are not told which leader calls",
 		"github.com/oprc/oprc-pm/crm/dispatch", "caller.go", "Term: fence, Generation: d.Generation,", "Generation: d.Generation,",
 	},
