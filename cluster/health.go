@@ -33,7 +33,11 @@ const healthPatience = 3 * time.Second
 func (n *Node) Health(ctx context.Context) (storage.ClusterState, error) {
 	ctx, cancel := n.bounded(ctx)
 	defer cancel()
-	asking, stop := context.WithTimeout(ctx, max(healthPatience, 2*n.cfg.ElectionTimeout))
+	patience := max(healthPatience, 2*n.cfg.ElectionTimeout)
+	if n.leaderID() == "" && n.lastContact() > patience {
+		patience = 0 // the election has had its time
+	}
+	asking, stop := context.WithTimeout(ctx, patience)
 	defer stop()
 	var state storage.ClusterState
 	b, err := n.askLeader(asking, frameHealth, nil)

@@ -11,7 +11,7 @@ import (
 )
 
 // outageLength is the least time for which an outage lasts. The other faults end too soon for a check of the health.
-const outageLength = healthLimit + requestTimeout + 2*healthGrace
+const outageLength = healthLimit + healthTimeout + 2*healthGrace
 
 // outageKinds stop all writes for a long time. storeOutageKinds do so if the state is in etcd.
 var (

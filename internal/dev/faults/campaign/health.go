@@ -16,6 +16,8 @@ import (
 const (
 	// healthLimit is how long all writes may fail until cluster health must say so.
 	healthLimit = 10 * time.Second
+	// healthTimeout is how long its answer may take. A node waits 3 s for a silent leader, and 1 s for silent members.
+	healthTimeout = 6 * time.Second
 	// healthGrace is how soon after a green answer a write must succeed, if that answer has seen the end of the outage.
 	healthGrace = 2 * time.Second
 )
@@ -59,7 +61,7 @@ func (h *healthChecker) run(ctx context.Context, s *server) {
 			continue
 		}
 		failedFor, wasLive := time.Since(began).Round(time.Second), h.isLive(ctx, s)
-		got := h.cluster.command(ctx, []*server{s}, "cluster", "health", "--timeout", requestTimeout.String())
+		got := h.cluster.command(ctx, []*server{s}, "cluster", "health", "--timeout", healthTimeout.String())
 		// The command prints each cause on such a line. It exits with 1 if the server has answered, as a live one must.
 		namesCause := got.code > 0 && strings.Contains(got.stderr, "error: ")
 		isTrue := namesCause && (got.code == 1 || !wasLive || !h.isLive(ctx, s))
