@@ -18,7 +18,7 @@ import (
 // runDisks monitors the voters' disks on the leader. It refuses writes while the leader or a
 // majority could not store them, and records events about disks that are short of space.
 func (n *Node) runDisks(ctx context.Context, _ uint64) {
-	defer n.setRefusal(nil)
+	defer n.setRefusal(nil, nil)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	told := make(map[string]diskState)
@@ -30,7 +30,7 @@ func (n *Node) runDisks(ctx context.Context, _ uint64) {
 		}
 		n.compareDisks(ctx, told)
 		pause := n.disk.interval()
-		if n.disk.refusal.Load() != nil {
+		if n.disk.blocksWrites() {
 			pause = min(pause, shortInterval)
 		}
 		timer.Reset(pause)
@@ -56,7 +56,7 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 	} else if before != nil && refusal == nil {
 		n.logger.Info("writes are accepted again")
 	}
-	n.setRefusal(refusal)
+	n.setRefusal(refusal, stallOf(disks))
 	n.recordDisks(ctx, disks, told)
 	if to := n.roomier(disks); refusal != nil && to != "" {
 		n.logger.Warn("handing leadership over to a node that has space", "to", n.memberName(to))
@@ -70,16 +70,22 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 	}
 }
 
-// setRefusal sets the reason for which this leader refuses writes, and lets the followers know whether there is one.
-func (n *Node) setRefusal(refusal *string) {
-	if before := n.disk.refusal.Swap(refusal); (before == nil) != (refusal == nil) {
+// blocksWrites reports whether this leader has found that the voters' disks take no writes.
+func (g *diskGuard) blocksWrites() bool { return g.refusal.Load() != nil || g.stall.Load() != nil }
+
+// setRefusal sets the reasons for which writes are refused or hang, and lets the followers know whether there is one.
+func (n *Node) setRefusal(refusal, stall *string) {
+	before := n.disk.blocksWrites()
+	n.disk.refusal.Store(refusal)
+	n.disk.stall.Store(stall)
+	if before != n.disk.blocksWrites() {
 		n.tellGossip()
 	}
 }
 
 // writeRefusal returns why the leader refuses writes, as far as this node knows, or "". It does not block.
 func (n *Node) writeRefusal() string {
-	if refusal := n.disk.refusal.Load(); refusal != nil {
+	if refusal := cmp.Or(n.disk.refusal.Load(), n.disk.stall.Load()); refusal != nil {
 		return strings.TrimSuffix(*refusal, nothingChanged)
 	}
 	if leader, known := n.gossip.member(n.leaderID()); known && leader.RefusesWrites {
@@ -136,6 +142,25 @@ func refusalOf(disks []votersDisk) *string {
 	slices.Sort(full)
 	text := why + strings.Join(full, ", ") + nothingChanged
 	return &text
+}
+
+// stallOf returns why writes hang, or nil. A follower whose disk has stalled still answers heartbeats, so the leader
+// stays in office although it can commit nothing. Such writes are not refused, because most stalls end in time for them.
+func stallOf(disks []votersDisk) *string {
+	var stalled []string
+	writing := 0
+	for _, d := range disks {
+		if d.Stalled {
+			stalled = append(stalled, d.name)
+		} else if d.known && d.State != diskFull {
+			writing++
+		}
+	}
+	if len(stalled) == 0 || writing > len(disks)/2 {
+		return nil
+	}
+	slices.Sort(stalled)
+	return new("no majority can store them, because the disk has stalled at " + model.NameList(stalled))
 }
 
 // roomier picks a new leader when this node's disk is full. It returns a voter with free space if a

@@ -59,6 +59,8 @@ type diskGuard struct {
 	vanished atomic.Pointer[string]
 	// refusal is why the leader refuses writes, nil while it does not.
 	refusal atomic.Pointer[string]
+	// stall says why writes hang, if the disks of most voters have stalled. Only the leader sets it.
+	stall atomic.Pointer[string]
 
 	mu      sync.Mutex // guards reserve, and allows one check at a time
 	reserve bool

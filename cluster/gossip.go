@@ -39,7 +39,7 @@ type memberMeta struct {
 	HasState bool `json:"s,omitempty"`
 	// Leaving: the node asked to be removed and must not be added again.
 	Leaving bool `json:"l,omitempty"`
-	// RefusesWrites: the node leads, and disks are too full for writes.
+	// RefusesWrites: the node leads, and disks are too full for writes, or have stalled.
 	RefusesWrites bool `json:"w,omitempty"`
 }
 

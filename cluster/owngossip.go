@@ -23,7 +23,7 @@ func (n *Node) ownMeta() memberMeta {
 	return memberMeta{
 		Name: n.cfg.NodeName, ClusterID: n.id.clusterID(), ClusterAddr: n.id.advertise, HTTPAddr: n.cfg.HTTPAddr,
 		Expect: n.cfg.BootstrapExpect, Version: n.cfg.Version, Level: n.level(), HasState: n.hasState(),
-		Leaving: n.goodbye.Load() || n.away.Load(), RefusesWrites: n.disk.refusal.Load() != nil,
+		Leaving: n.goodbye.Load() || n.away.Load(), RefusesWrites: n.disk.blocksWrites(),
 	}
 }
 
