@@ -65,7 +65,7 @@ func (h *healthChecker) run(ctx context.Context, s *server) {
 		// The command prints each cause on such a line. It exits with 1 if the server has answered, as a live one must.
 		namesCause := got.code > 0 && strings.Contains(got.stderr, "error: ")
 		isTrue := namesCause && (got.code == 1 || !wasLive || !h.isLive(ctx, s))
-		if !isTrue && (!wait.For(ctx, healthGrace) || !h.cluster.outage.began().Equal(began)) {
+		if !isTrue && h.hasEnded(ctx, s, began) {
 			continue
 		}
 		h.mu.Lock()
@@ -74,6 +74,16 @@ func (h *healthChecker) run(ctx context.Context, s *server) {
 		}
 		h.mu.Unlock()
 	}
+}
+
+// hasEnded reports whether the outage that began at the given time is over. The clients may all be waiting for a dead
+// server, so it sends a write of its own, which passes through the log and changes nothing.
+func (h *healthChecker) hasEnded(ctx context.Context, s *server, began time.Time) bool {
+	a, err := h.cluster.send(ctx, s, http.MethodDelete, "/api/v1/packages/never-created", "", "")
+	if err == nil && a.status == http.StatusNotFound {
+		h.cluster.outage.note(true)
+	}
+	return !h.cluster.outage.began().Equal(began) || !wait.For(ctx, healthGrace) || !h.cluster.outage.began().Equal(began)
 }
 
 func (h *healthChecker) isLive(ctx context.Context, s *server) bool {
