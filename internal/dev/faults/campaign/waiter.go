@@ -35,9 +35,7 @@ func (w *waiter) run(ctx context.Context) {
 		if !isStored {
 			return
 		}
-		c := w.load.cluster
-		// The timeout is for the first read, which gives up early so that a wrong address does not cost the whole wait.
-		got := c.command(ctx, c.servers, "rollout", "status", awaitedKey, "--wait=1h", "--timeout", writeRetryLimit.String())
+		got := w.await(ctx)
 		w.isWaiting.Store(false)
 		w.load.open.RLock()
 		if err := w.judge(ctx, got); err != nil && ctx.Err() == nil {
@@ -45,6 +43,18 @@ func (w *waiter) run(ctx context.Context) {
 		}
 		w.load.open.RUnlock()
 		wait.For(ctx, time.Second)
+	}
+}
+
+// await runs the command until one has begun to wait. A command that reaches no server for its first read gives up, so that
+// a wrong address does not cost the whole wait. It has then printed no state.
+func (w *waiter) await(ctx context.Context) outcome {
+	const exitUnavailable = 5
+	for c := w.load.cluster; ; {
+		got := c.command(ctx, c.servers, "rollout", "status", awaitedKey, "--wait=1h")
+		if hasBegun := got.code != exitUnavailable || got.stdout != ""; hasBegun || !wait.For(ctx, time.Second) {
+			return got
+		}
 	}
 }
 
