@@ -99,10 +99,15 @@ func Latest(list []Backup) (Backup, error) {
 	// A backup is pinned (protected from removal) when a later backup in its folder has far fewer objects. Treat
 	// backups in other folders as pinned too: a class that moved from memory to a volume has left its old folder
 	// behind, and no new backups there ever cause a pin.
-	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && newest.mayLackMostOf(&b) }); at >= 0 {
-		pinned := list[1+at]
-		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",
-			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects, newest.publishedText()).Because(model.ReasonObjectBackupPinned)
+	later := newest
+	for _, b := range list[1:] {
+		switch {
+		case b.has(closedSuffix):
+			later = b // a person or a recovery has decided about this loss, so only what vanished before it counts
+		case (b.Pinned || b.folder != newest.folder) && later.mayLackMostOf(&b):
+			return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",
+				b.ID, model.Counted(b.Objects, "object"), newest.ID, newest.Objects, newest.publishedText()).Because(model.ReasonObjectBackupPinned)
+		}
 	}
 	return newest, nil
 }

@@ -152,6 +152,19 @@ func TestLatestRefusesAFallFromMemoryToAVolume(t *testing.T) {
 	})
 }
 
+// Fault: after a user had dismissed a loss, "latest" stayed refused at that site, because the lost backup stays pinned.
+func TestLatestAcceptsADismissedLoss(t *testing.T) {
+	t.Parallel()
+	lost := Backup{ObjectBackup: model.ObjectBackup{ID: "old", Objects: 100, Pinned: true}, marks: []string{"old" + lostSuffix}}
+	if _, err := Latest([]Backup{sized(1, 0), lost}); model.CodeOf(err) != model.CodeConflict {
+		t.Errorf("with an open loss: got %v, want a refusal", err)
+	}
+	lost.marks = append(lost.marks, "old"+closedSuffix)
+	if got, err := Latest([]Backup{sized(1, 0), lost}); err != nil || got.Objects != 1 {
+		t.Errorf("after the dismissal: got %+v, %v", got, err)
+	}
+}
+
 func sized(objects, published int) Backup {
 	return Backup{ObjectBackup: model.ObjectBackup{Objects: objects, Published: published}}
 }
