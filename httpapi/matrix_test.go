@@ -44,7 +44,7 @@ var leastRoles = map[model.Role][]string{
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "promote", "rehearse",
-		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
+		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "setEntry", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
 		"prepareRestart", "restoreObjects", "cancelObjectRestore", "dismissLoss", "removePublication",
 		"getFromGateway", "postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",

@@ -35,6 +35,7 @@ var narrowings = map[string]web.FilterParameters{
 	"invoke":              {Plausible: toObjects, Supported: []string{"cluster", "object", "partition"}},
 	"exportObjects":       {Plausible: toObjects, Supported: []string{"cluster", "prefix"}},
 	"importObjects":       {Plausible: toObjects, Supported: []string{"cluster"}},
+	"setEntry":            {Plausible: toObjects, Supported: []string{"cluster", "id", "collection", "partition"}},
 	"backUpObjects":       {Plausible: toObjects, Supported: []string{"cluster"}},
 	"exportObjectBackup":  {Plausible: toObjects, Supported: []string{"cluster"}},
 	"dismissLoss":         {Plausible: toObjects, Supported: []string{"cluster"}},

@@ -73,6 +73,7 @@ paths:
         - $ref: '#/components/parameters/cursor'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
+        - $ref: '#/components/parameters/search'
       responses:
         '200':
           description: The matching packages, or their summaries with `view=summary`.
@@ -313,6 +314,7 @@ paths:
         - $ref: '#/components/parameters/dryRunDelete'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: The result of a dry run, which shows what would be deleted.
@@ -396,6 +398,7 @@ paths:
         - $ref: '#/components/parameters/packageVersion'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
+        - $ref: '#/components/parameters/viewPackage'
       responses:
         '200':
           description: The version.
@@ -403,6 +406,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Package'
+            application/yaml:
+              schema: {type: string}
         '404':
           $ref: '#/components/responses/E404'
         default:
@@ -423,6 +428,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/strict'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       requestBody:
         required: true
         content:
@@ -452,6 +458,8 @@ paths:
           $ref: '#/components/responses/E504'
         '507':
           $ref: '#/components/responses/E507'
+        '412':
+          $ref: '#/components/responses/E412'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments:
@@ -682,6 +690,7 @@ paths:
         - $ref: '#/components/parameters/dryRunDelete'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: The deletion was accepted. For a dry run, the body shows what would be deleted.
@@ -838,6 +847,7 @@ paths:
         - $ref: '#/components/parameters/strict'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       requestBody:
         required: false
         content:
@@ -1182,6 +1192,46 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+    put:
+      operationId: setEntry
+      tags: [deployments]
+      summary: "Change one entry of an object"
+      description: >-
+        Stores the body, byte for byte, as one entry of an existing object, and leaves the other entries alone. The status
+        is 409 if the entry holds binary data or a CRDT map. The data grid has no conditional writes, so `X-Oprc-Preview`
+        is compared with a read just before the write.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/objectId'
+        - {in: query, name: entry, required: true, description: "The key of the entry.", schema: {type: string}}
+        - $ref: '#/components/parameters/objectCluster'
+        - $ref: '#/components/parameters/objectCollection'
+        - $ref: '#/components/parameters/callPartition'
+        - $ref: '#/components/parameters/dryRun'
+        - $ref: '#/components/parameters/preview'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          description: The entry was written, or would be.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  before: {type: string, description: "The former value. Absent if the object had no such entry."}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/export:
     post:
       operationId: exportObjects
@@ -1313,11 +1363,13 @@ paths:
       operationId: dismissLoss
       tags: [deployments]
       summary: "Close a loss without recovering its objects"
-      description: The site's Warning ends, and the backup stays pinned. The status is 404 unless `id` is that of a backup with `loss`, and 409 while a recovery of the site runs.
+      description: The site's Warning ends, and the backup stays pinned. A dry run says which objects the site lacks. The status is 404 unless `id` is that of a backup with `loss`, and 409 while a recovery of the site runs.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'
         - $ref: '#/components/parameters/backupId'
+        - $ref: '#/components/parameters/dryRun'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: "The backup."
@@ -1330,6 +1382,8 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/publications:
@@ -1433,6 +1487,7 @@ paths:
         - $ref: '#/components/parameters/publicationAllClusters'
         - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/dryRun'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: "The new version, and how it differs from the present one. The last item of `history` has `returns_to`."
@@ -1445,6 +1500,8 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/restores:
@@ -1489,6 +1546,7 @@ paths:
         - $ref: '#/components/parameters/restoredBackup'
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: "The restore. After a dry run it has no `id`, unless it runs already."
@@ -1501,6 +1559,8 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/restores/cancel:
@@ -2278,6 +2338,7 @@ paths:
         - $ref: '#/components/parameters/dryRunDelete'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: >-
@@ -2446,6 +2507,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: The cluster is draining. For a dry run, the body shows which deployments would move.
@@ -2932,6 +2994,7 @@ paths:
         - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/preview'
       requestBody:
         required: true
         content:
@@ -4997,6 +5060,18 @@ components:
       description: "The ID of the last event received, to resume an interrupted stream. Takes precedence over `since`."
       schema:
         type: integer
+    preview:
+      in: header
+      name: X-Oprc-Preview
+      description: "The value of this header in the response to the request's dry run. The request is refused with 412 and the reason `PreviewChanged` if what that dry run covered has changed since. Changes of status don't count."
+      schema:
+        type: string
+    search:
+      in: query
+      name: search
+      description: "Return only packages whose name contains each of these words, in any case."
+      schema:
+        type: string
     ifMatch:
       in: header
       name: If-Match
@@ -5133,6 +5208,7 @@ components:
             Tells some errors of one `code` apart. `WrongEncoding`: the body is neither UTF-8, nor UTF-16 with a byte
             order mark. `NoSuchPath`: the server has no such route. `NoSuchCluster`: the
             request names a cluster that does not exist. `HasDeployments`: the package can be deleted only with `cascade`.
+            `PreviewChanged`: the dry run that the request confirms no longer holds.
             `NamedAsTarget`: deployments name the cluster in `target_envs`. `ChooseCluster`: the request needs the parameter
             `cluster`, or another value of it. `Mistake`: the request is valid, but almost certainly does not do what its
             author wants; the parameter `allow` overrides that. `VersionExists`: the version has, or had, other content.
@@ -5217,6 +5293,7 @@ components:
         rolled_back: {$ref: "#/components/schemas/AutomaticRollback"}
         stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
         sites: {$ref: "#/components/schemas/SiteCounts"}
+        paused: {type: boolean, description: "True if the state is `degraded` only because a user has paused the rollout."}
         awaits_approval: {type: boolean, description: "True if the rollout waits for an approval. The state is then `degraded`, because a user must act, but nothing has failed."}
         since: {type: string, format: date-time, description: "When the deployment entered this state. Absent if unknown."}
         resource_version: {type: integer}
@@ -5325,6 +5402,7 @@ components:
                 description: "The clusters that would take over. Empty if the deployment cannot leave, or if it needs no additional cluster."
                 items: {type: string}
               stays: {type: string, description: "Why the deployment cannot leave the cluster. Absent if it can."}
+              stops: {type: boolean, description: "True if the deployment runs at every site, so that its unit there ends and no other cluster takes over."}
     Session:
       type: object
       description: "The caller's identity and permissions."
@@ -5341,6 +5419,10 @@ components:
           type: object
           description: "Maps each kind of resource that the caller may not change, such as `clusters`, to the role required to change it."
           additionalProperties: {type: string}
+        needs_in:
+          type: object
+          description: "The same for each project in which the caller has a role of its own, and under `*` for any other project. The kind `releases` stands for protected deployments. Absent if roles are not enforced."
+          additionalProperties: {type: object, additionalProperties: {type: string}}
     PlatformSummary:
       type: object
       required: [failover, backup]
@@ -5398,6 +5480,8 @@ components:
           type: array
           description: "The clusters that run those units."
           items: {type: string}
+        offline: {type: array, items: {type: string}, description: "Those of the clusters that don't answer. The deletion ends only when they have returned."}
+        publications: {type: array, items: {type: string}, description: "The publications that would be deleted with their histories, each as `DEPLOYMENT/NAME`."}
         message: {type: string, description: "Additional information about the deletion."}
     PackageSummary:
       type: object
@@ -6630,6 +6714,8 @@ components:
             known_from: {type: string, format: date-time, description: "From when the site's writes are known again."}
             closed: {type: boolean, description: 'True if the site has the objects again, or if a user has dismissed the loss.'}
             conflicts: {type: integer, description: 'The number of entries that the last recovery could not bring back.'}
+            lacking: {type: integer, description: "The number of objects with entries that the site's newest backup lacks, or has with other values. Only the dry run of a dismissal has it."}
+            lacking_ids: {type: array, items: {type: string}, description: 'The ids of the first 100 of those objects.'}
             examples:
               type: array
               description: 'The first 100 of those entries, with up to 200 bytes of each value. Only a list of backups has them, and only for a developer.'
@@ -6921,6 +7007,7 @@ components:
               previous_version: {type: string, description: "The pin before the promotion, or `latest`."}
               changed: {type: boolean}
               generation: {type: integer}
+              paused: {type: boolean, description: "True if no cluster changes until a user resumes the rollout."}
               ends_rollback: {type: integer, description: "The revision to which the deployment had been rolled back."}
               restored_fields: {type: array, items: {type: string}, description: "The fields that keep the values of that revision."}
               plan:
@@ -7241,6 +7328,7 @@ components:
               name: {type: string}
               outcome: {type: string, enum: [created, updated, unchanged]}
               line: {type: integer, description: "The line of the manifest at which the resource is defined."}
+              generation: {type: integer, description: "The resource's generation after the write."}
               diff: {type: string, description: "A diff from the stored resource to the one in the manifest, both written as YAML. Empty if they are equal."}
               effects:
                 $ref: '#/components/schemas/ClusterEffects'
@@ -7293,9 +7381,10 @@ components:
         group:
           $ref: '#/components/schemas/GroupPlan'
         waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
+        paused: {type: boolean, description: "True if no cluster changes until a user resumes the rollout."}
         ways:
           type: array
-          description: "Never present in this response. If a stored change is on hold and you want to know your options, read `ways` from `GET /api/v1/deployments/{key}/plan`."
+          description: "The user's options if the change is on hold because objects would be lost."
           items: {type: string}
         changes:
           type: array
@@ -8218,6 +8307,7 @@ components:
       type: object
       properties:
         to: {type: string, description: "The name or ID of the node that should become the leader. If empty or absent, the most up-to-date node is chosen."}
+        from: {type: string, description: "The ID of the leader that the caller has seen. If another node leads by now, the request is refused with 412."}
     JoinAddrs:
       type: object
       properties:

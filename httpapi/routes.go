@@ -150,6 +150,7 @@ func (s *Server) classRoutes() []route {
 		{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", s.classes.Invoke, access.Deployments, access.Write, access.ScopeOne, web.ForTenants | web.Relayed},
 		{get, "/api/v1/deployments/{key}/objects", "listObjects", s.classes.ListObjects, access.Objects, access.Read, access.ScopeOne, web.ForTenants | web.Relayed},
 		{get, "/api/v1/deployments/{key}/object", "getObject", web.WarnUnknownParameters(s.classes.GetObject), access.Objects, access.Read, access.ScopeOne, web.ForTenants | web.Relayed},
+		{put, "/api/v1/deployments/{key}/object", "setEntry", s.classes.SetEntry, access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.TakesDryRun},
 		// An export counts as a write, so that it appears in the audit log, and no web page of another origin can start
 		// one.
 		{post, "/api/v1/deployments/{key}/export", "exportObjects", s.classes.ExportObjects, access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed},
@@ -157,7 +158,7 @@ func (s *Server) classRoutes() []route {
 		{get, "/api/v1/deployments/{key}/backups", "listObjectBackups", by("key", s.classes.ListBackups), access.Deployments, access.Read, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups", "backUpObjects", s.classes.BackUp, access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups/{id}/export", "exportObjectBackup", by("key", s.classes.ExportBackup), access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup},
-		{post, "/api/v1/deployments/{key}/backups/{id}/dismiss", "dismissLoss", by("key", s.classes.DismissLoss), access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup},
+		{post, "/api/v1/deployments/{key}/backups/{id}/dismiss", "dismissLoss", by("key", s.classes.DismissLoss), access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup | web.TakesDryRun},
 		{get, "/api/v1/deployments/{key}/restores", "listObjectRestores", by("key", classes.ListRestores), access.Deployments, access.Read, access.ScopeOne, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/restores", "restoreObjects", s.classes.Restore, access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.Relayed | web.AuditBackup | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/restores/cancel", "cancelObjectRestore", classes.CancelRestore, access.Objects, access.Write, access.ScopeOne, web.ForTenants | web.AuditBackup},

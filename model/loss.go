@@ -16,6 +16,10 @@ type Loss struct {
 	Conflicts int `json:"conflicts,omitempty"`
 	// Examples has the first of those. Only a list of backups has them, and only for a caller who may read objects.
 	Examples []Conflict `json:"examples,omitempty"`
+	// Lacking counts the objects with entries that the site's newest backup lacks, or has with other values. LackingIDs
+	// names the first of them. Only the dry run of a dismissal sets them.
+	Lacking    int      `json:"lacking,omitzero"`
+	LackingIDs []string `json:"lacking_ids,omitempty"`
 }
 
 // Conflict is an entry of a Loss that the site has with another value, or that no import can write. Long values are cut.

@@ -157,6 +157,10 @@ type DeletionPlan struct {
 	Clusters []string `json:"clusters"`
 	// Claims are kept, with their objects.
 	Claims []string `json:"claims,omitempty"`
+	// Offline are those of Clusters that don't answer. The deletion ends only when they have returned.
+	Offline []string `json:"offline,omitempty"`
+	// Publications, each as DEPLOYMENT/NAME, are deleted with their histories.
+	Publications []string `json:"publications,omitempty"`
 	// Message holds any further information.
 	Message string `json:"message,omitempty"`
 }
@@ -179,4 +183,6 @@ type DrainMove struct {
 	To []string `json:"to"`
 	// Stays explains why the deployment cannot leave. It is empty if it can.
 	Stays string `json:"stays,omitempty"`
+	// Stops means that the deployment runs at every site, so its unit there ends and no other cluster takes over.
+	Stops bool `json:"stops,omitzero"`
 }

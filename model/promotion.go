@@ -64,6 +64,8 @@ type PromotedDeployment struct {
 	// that keep the values of that revision.
 	EndsRollback   uint64   `json:"ends_rollback,omitempty"`
 	RestoredFields []string `json:"restored_fields,omitempty"`
+	// Paused means that no cluster changes until a user resumes the rollout.
+	Paused bool `json:"paused,omitzero"`
 	// Plan is complete in a dry run. Otherwise it lacks the units, and the reasons for each cluster.
 	Plan Plan `json:"plan"`
 }

@@ -60,6 +60,8 @@ const (
 	ReasonNoSuchCluster = "NoSuchCluster"
 	// ReasonHasDeployments: a package with deployments can be deleted only with cascade.
 	ReasonHasDeployments = "HasDeployments"
+	// ReasonPreviewChanged: the state is no longer the one that the request's dry run has seen.
+	ReasonPreviewChanged = "PreviewChanged"
 	// ReasonNamedAsTarget: deployments name the cluster in target_envs. Error.Subjects lists the first of them.
 	ReasonNamedAsTarget = "NamedAsTarget"
 	// ReasonWrongEncoding: the input is not text in the expected encoding.

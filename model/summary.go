@@ -52,6 +52,8 @@ type DeploymentSummary struct {
 	// AwaitsApproval means that its rollout waits for a user. That is no fault, although State is
 	// degraded.
 	AwaitsApproval bool `json:"awaits_approval,omitempty"`
+	// Paused means that State is degraded only because a user has paused the rollout.
+	Paused bool `json:"paused,omitempty"`
 	// Since is when it entered the state, if that is recorded.
 	Since           *time.Time `json:"since,omitempty"`
 	ResourceVersion uint64     `json:"resource_version"`
@@ -68,24 +70,55 @@ func (d *Deployment) Summary() DeploymentSummary {
 	}
 	s.Group, s.PinnedTo, s.Sites = d.Group(), d.PinnedTo(), d.Sites()
 	s.State, s.Why, s.Since = d.evaluateState()
+	if s.State == StateDegraded {
+		s.Since = d.troubleSince(s.Since)
+	}
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
 	s.AwaitsApproval = s.State == StateDegraded && d.Condition != DeploymentDown && d.AwaitsApproval()
-	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
-		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+	s.Paused = s.State == StateDegraded && d.isOnlyPaused()
+	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed || s.Paused) {
+		s.degrade(c.Message, c.since())
 	}
 	for _, c := range []Condition{d.Delivered(), d.GatewayReaches(), d.Answers(), d.VolumeHasRoom()} {
 		if c.Status == ConditionFalse && s.State != StateDown {
-			s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+			s.degrade(c.Message, c.since())
 		}
 	}
 	if c := d.ObjectsKept(); c.Reason == ReasonObjectsLost && s.State != StateDown {
-		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+		s.degrade(c.Message, c.since())
 	}
 	if s.RolledBack = d.RolledBack(); s.RolledBack != nil && s.State != StateDown {
 		why := fmt.Sprintf("rolled back to revision %d, because %s", s.PinnedTo, WithoutSecretCommands(s.RolledBack.Cause))
-		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(why+"; "+s.Why, "; "), &s.RolledBack.At
+		s.degrade(why, &s.RolledBack.At)
 	}
 	return s
+}
+
+// degrade puts one more trouble before those that the summary has.
+func (s *DeploymentSummary) degrade(why string, since *time.Time) {
+	s.State, s.Why, s.Since, s.Paused = StateDegraded, strings.TrimSuffix(why+"; "+s.Why, "; "), since, false
+}
+
+// IsPaused reports whether a user has paused the deployment's rollout. The pause of any member holds its group.
+func (d *Deployment) IsPaused() bool {
+	return d.Rollout != nil && d.Rollout.Paused || d.Group() != "" && d.RolloutStatus != nil && d.RolloutStatus.Cause == CausePaused
+}
+
+// isOnlyPaused reports whether a change waits for a pause, while nothing fails.
+func (d *Deployment) isOnlyPaused() bool {
+	sites := d.Sites()
+	fails := d.Condition == DeploymentDown || d.Status != nil && d.Status.LastError != "" || sites != nil && sites.Failing > 0
+	isAstray := unmet(d.condition(ConditionPlanned)) != "" || d.Replicated().Status == ConditionFalse
+	return d.RolloutStatus != nil && d.RolloutStatus.Cause == CausePaused && !fails && !isAstray
+}
+
+// troubleSince returns since, unless that is no later than the moment at which the deployment began to run. A condition
+// keeps its time if only its reason changes, so such a time says nothing about the trouble.
+func (d *Deployment) troubleSince(since *time.Time) *time.Time {
+	if ready := d.condition(ConditionReady); since != nil && ready.Status == ConditionTrue && !since.After(ready.LastTransitionTime) {
+		return nil
+	}
+	return since
 }
 
 // PinnedTo returns the revision that the deployment was rolled back to, or 0. It keeps the class and
@@ -191,8 +224,10 @@ func (d *Deployment) stateOfSites(sites *SiteCounts) (state DeploymentState, why
 	planned, progressing := d.condition(ConditionPlanned), d.condition(ConditionProgressing)
 	since = d.condition(ConditionReady).since()
 	switch {
-	case progressing.Status == ConditionFalse && progressing.Reason != ReasonNotPlanned, d.rolloutNeedsAttention():
+	case progressing.Status == ConditionFalse && progressing.Reason != ReasonNotPlanned:
 		return StateDegraded, progressing.Message, progressing.since()
+	case d.rolloutNeedsAttention():
+		return StateDegraded, progressing.Message, &d.RolloutStatus.Since
 	case unmet(planned) != "":
 		return StateDegraded, planned.Message, planned.since()
 	case slices.Contains([]ConditionStatus{d.VolumeHasRoom().Status, d.Answers().Status, d.GatewayReaches().Status}, ConditionFalse): // Summary adds the cause

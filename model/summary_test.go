@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"testing"
 	"time"
 )
@@ -81,7 +82,11 @@ func TestDeploymentSummary(t *testing.T) {
 		"failed rollout": {func(d *Deployment) {
 			set(d, ConditionProgressing, ConditionFalse, "Failed", "a did not run within 10m")
 		}, StateDegraded, "a did not run within 10m", ill},
-		"a unit that cannot be removed": {func(d *Deployment) { d.Status.LastError = "b: refused" }, StateDegraded, "b: refused", begun},
+		"a unit that cannot be removed": {func(d *Deployment) { d.Status.LastError = "b: refused" }, StateDegraded, "b: refused", time.Time{}},
+		"paused": {func(d *Deployment) {
+			d.RolloutStatus.Phase, d.RolloutStatus.Cause = RolloutPaused, CausePaused
+			set(d, ConditionProgressing, ConditionFalse, "Paused", "paused by a user")
+		}, StateDegraded, "paused by a user", ill},
 		"deleted": {func(d *Deployment) {
 			d.DeletionRequestedAt = &ill
 			set(d, ConditionDispatched, ConditionFalse, "Deleting", "units left in a")
@@ -99,7 +104,10 @@ func TestDeploymentSummary(t *testing.T) {
 			}
 			tt.change(&d)
 			got := d.Summary()
-			if got.State != tt.state || got.Why != tt.why || got.Since == nil || !got.Since.Equal(tt.since) {
+			if got.Paused != (name == "paused") {
+				t.Errorf("Paused is %t", got.Paused)
+			}
+			if since := cmp.Or(got.Since, &time.Time{}); got.State != tt.state || got.Why != tt.why || !since.Equal(tt.since) {
 				t.Errorf("got %s since %v: %q, want %s since %v: %q", got.State, got.Since, got.Why, tt.state, tt.since, tt.why)
 			}
 		})

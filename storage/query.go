@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json/v2"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -29,6 +30,8 @@ type PackageQuery struct {
 	Tags []string
 	// Disabled, when not nil, selects by the disabled flag.
 	Disabled *bool
+	// Words are in lower case, and must all be in the name, in any case.
+	Words []string
 	// DependsOn selects packages that depend on this one.
 	DependsOn string
 }
@@ -36,7 +39,8 @@ type PackageQuery struct {
 // ListPackages visits the packages that match q, starting at the name from.
 func ListPackages(r Reader, q PackageQuery, from string, visit Visit) error {
 	match := func(name string, doc []byte) (bool, error) {
-		if !strings.Contains(name, q.NamePattern) {
+		isAbsent := func(word string) bool { return !strings.Contains(strings.ToLower(name), word) }
+		if !strings.Contains(name, q.NamePattern) || slices.ContainsFunc(q.Words, isAbsent) {
 			return false, nil
 		}
 		if q.Disabled == nil {

@@ -28,7 +28,7 @@ var (
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
 		"publishObjects selector", "publishObjects all_clusters", "max_change", "dismissLoss cluster",
-		"undoPublication selector", "undoPublication all_clusters", "apply version",
+		"undoPublication selector", "undoPublication all_clusters", "apply version", "setEntry id", "setEntry entry", "setEntry collection", "setEntry cluster",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{
@@ -38,7 +38,7 @@ var (
 	// and the steps of a login.
 	readingParameters = []string{
 		"after", "by", "class_key", "cluster", "code", "collection", "condition", "cursor", "depends_on", "deployment", "env", "environment", "error",
-		"error_description", "filter", "kind", "lose", "name", "name_pattern", "package", "package_name", "page", "prefix", "reason", "since", "source",
+		"error_description", "filter", "kind", "lose", "name", "name_pattern", "package", "package_name", "page", "prefix", "reason", "search", "since", "source",
 		"state", "status", "tags", "target_cluster", "target_env", "text", "type", "view",
 	}
 )

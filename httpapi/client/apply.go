@@ -33,6 +33,8 @@ type AppliedThing struct {
 	Outcome string `json:"outcome"`
 	// Line is the number of the line at which the document is in the manifest.
 	Line int `json:"line"`
+	// Generation is the document's generation after the write.
+	Generation uint64 `json:"generation"`
 	// Diff compares the stored document with the one in the manifest, as YAML.
 	Diff string `json:"diff"`
 	// Effects describes the consequences of the write, if the document is a cluster.

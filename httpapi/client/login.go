@@ -20,6 +20,8 @@ type Session struct {
 	Projects []string `json:"projects"`
 	// Needs lists the required role for each kind of change that the caller may not make.
 	Needs map[string]model.Role `json:"needs"`
+	// NeedsIn is Needs for each project in which the caller has a role of its own, and under "*" for any other project.
+	NeedsIn map[string]map[string]model.Role `json:"needs_in"`
 }
 
 // Session returns the caller's identity, as the control plane sees it.

@@ -328,6 +328,8 @@ var sameAs = map[string]string{
 	"listClassRuntimes": "listRecords", "getClassRuntime": "getRecord",
 	"ui": "", "console": "", "beginLogin": "", "finishLogin": "", "openTunnel": "",
 	"getFromGateway": "", "postToGateway": "", "putToGateway": "", "deleteAtGateway": "",
+	// Programs write objects through the gateway, or import them.
+	"setEntry": "",
 	// These are for the clients of Kubernetes.
 	"getFromKubernetes": "", "postToKubernetes": "", "putToKubernetes": "", "patchAtKubernetes": "", "deleteAtKubernetes": "",
 	"listArtifacts": "", "compileScript": "", "buildScript": "", "testScript": "", "deployScript": "", "getScript": "",
@@ -341,6 +343,10 @@ var unsaid = map[string]string{
 	"prepareRestart force":       "a volume that was full needs a person",
 	"restartDeployment prepared": "it only saves a second question to the CRM",
 	"restoreObjects dry_run":     "only the command line and the console ask a person first",
+	"dismissLoss dry_run":        "likewise",
+	"X-Oprc-Preview":             "only the console lets a person confirm a dry run",
+	"search":                     "is for people who type; programs have name_pattern",
+	"getVersion view":            "documents come whole",
 	"getObject as_text":          "model.Object keeps the bytes of numbers",
 	"offset":                     "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",

@@ -43,6 +43,11 @@ func packageQuery(rq web.Request) (storage.PackageQuery, error) {
 	if q.NamePattern, _, err = rq.Query("name_pattern"); err != nil {
 		return q, err
 	}
+	search, _, err := rq.Query("search")
+	if err != nil {
+		return q, err
+	}
+	q.Words = strings.Fields(strings.ToLower(search))
 	if q.DependsOn, err = rq.QueryName("depends_on"); err != nil {
 		return q, err
 	}

@@ -61,6 +61,11 @@ func answerPackageYAML(rq web.Request, name string) error {
 	if doc == nil {
 		return model.Errorf(model.CodeNotFound, "package %q does not exist", name)
 	}
+	return answerAsYAML(rq, name, doc)
+}
+
+// answerAsYAML responds with the user-written fields of doc, which is a stored package or one of its versions.
+func answerAsYAML(rq web.Request, name string, doc []byte) error {
 	p, err := model.ParsePackage(doc)
 	if err != nil {
 		return fmt.Errorf("read package %q: %w", name, err)

@@ -20,7 +20,8 @@ import (
 // GetVersion answers GET /api/v1/packages/{name}/versions/{version}.
 func GetVersion(rq web.Request, pkg string) error {
 	version, err := rq.PathParam("version")
-	if err != nil {
+	view, badView := rq.QueryView(web.ViewFull, web.ViewYAML)
+	if err := cmp.Or(err, badView); err != nil {
 		return err
 	}
 	var document []byte
@@ -33,6 +34,9 @@ func GetVersion(rq web.Request, pkg string) error {
 	}
 	if document == nil {
 		return model.Errorf(model.CodeNotFound, "version %q of package %q does not exist", version, pkg)
+	}
+	if view == web.ViewYAML {
+		return answerAsYAML(rq, pkg, document)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, append(document, '\n'))
 }

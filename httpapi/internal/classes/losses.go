@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/restore/records"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -49,7 +50,8 @@ func (h *Handlers) planRecovery(rq web.Request, d *model.Deployment, unit model.
 // objects back, so the backup no longer counts as an open loss of the site.
 func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
-	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
+	dryRun, _, badSwitch := rq.QueryBool("dry_run")
+	if err := cmp.Or(err, badSwitch, rq.CheckSpelling()); err != nil {
 		return err
 	}
 	l, leave, err := h.findBackups(rq.Node.Closing, rq, key, id)
@@ -63,14 +65,24 @@ func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	}
 	rq.SetAuditCluster(loss.Cluster)
 	rq.SetAuditName(key + "/" + id)
-	if loss.IsOpenLoss() {
-		if err := refuseDuringRecovery(rq, key, loss.Cluster); err != nil {
-			return err
-		}
-		err = rq.Node.ObjectBackups.DismissLoss(rq.Node.Closing, key, loss)
+	newest := backup.NewestAfter(l.All, loss)
+	if err := rq.CheckPreview(loss.IsOpenLoss(), newest.ID); err != nil {
+		return err
 	}
-	loss.Loss.Closed = true
-	return rq.AnswerResult(records.RedactBackup(loss), err)
+	answer := records.RedactBackup(loss)
+	if !loss.IsOpenLoss() {
+		return rq.AnswerValue(answer)
+	}
+	if err := refuseDuringRecovery(rq, key, loss.Cluster); err != nil {
+		return err
+	}
+	if dryRun {
+		answer.Loss.Lacking, answer.Loss.LackingIDs, err = rq.Node.ObjectBackups.LackingObjects(rq.Node.Closing, key, loss, newest)
+		return rq.AnswerResult(answer, err)
+	}
+	err = rq.Node.ObjectBackups.DismissLoss(rq.Node.Closing, key, loss)
+	answer.Loss.Closed = true
+	return rq.AnswerResult(answer, err)
 }
 
 // refuseDuringRecovery returns an error if a recovery of a site has not ended. The recovery would find no open loss, and

@@ -2,6 +2,7 @@ package classes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
@@ -179,35 +180,33 @@ func skipTo(cursor string, shards []grids.ShardName, prefix string) ([]grids.Sha
 	return nil, nil, web.InvalidField("cursor", "the cursor is not from this listing, or the collections have changed; list again from the start")
 }
 
-func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
+func objectRef(rq web.Request) (ref model.ObjectRef, err error) {
 	if err := rq.RefuseEmpty("cluster", "collection", "id"); err != nil {
-		return ref, false, err
+		return ref, err
 	}
 	if ref.Cluster, err = rq.QueryName("cluster"); err != nil {
-		return ref, false, err
+		return ref, err
 	}
 	ref.Collection, _, _ = rq.Query("collection") // RefuseEmpty has returned the error
 	partition, _, err := rq.QueryCount("partition")
 	if err != nil {
-		return ref, false, err
+		return ref, err
 	}
 	ref.Partition = uint32(partition)
-	if asText, _, err = rq.QueryBool("as_text"); err != nil {
-		return ref, false, err
-	}
 	if ref.ID, _, err = rq.Query("id"); err != nil {
-		return ref, false, err
+		return ref, err
 	}
 	if err := model.CheckExactID(ref.ID); err != nil {
-		return ref, false, web.InvalidField("id", "%v", err)
+		return ref, web.InvalidField("id", "%v", err)
 	}
-	return ref, asText, rq.CheckSpelling()
+	return ref, rq.CheckSpelling()
 }
 
 // GetObject returns one object, as a line of JSON in the format that exports use.
 func (h *Handlers) GetObject(rq web.Request) error {
-	ref, asText, err := objectRef(rq)
-	if err != nil {
+	asText, _, badSwitch := rq.QueryBool("as_text")
+	ref, err := objectRef(rq)
+	if err := cmp.Or(err, badSwitch); err != nil {
 		return err
 	}
 	ctx, cancel := objectsDeadline(rq)

@@ -119,6 +119,9 @@ func (h *Handlers) UndoPublication(rq web.Request, name string) error {
 		return err
 	}
 	return h.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
+		if err := rq.CheckPreview(s.StampOf(name)); err != nil {
+			return err
+		}
 		result, err := s.Undo(ctx, asked, uint64(version)) //nolint:gosec // a count is not negative
 		rq.SetAuditObjectCount(result.Objects)
 		return rq.AnswerResult(result, err)

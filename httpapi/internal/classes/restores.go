@@ -66,7 +66,7 @@ func (h *Handlers) Restore(rq web.Request) error {
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
 	case last.ID == "" || last.Step.HasEnded():
 	case isSame && last.Step != model.RestoreCanceling:
-		return rq.AnswerValue(last.ObjectRestore)
+		return rq.AnswerResult(last.ObjectRestore, rq.CheckPreview(last.ID))
 	default:
 		return model.Errorf(model.CodeConflict, "another restore in cluster %[1]s has not ended; to follow it, run oprc-pm objects restore %[2]s --cluster %[1]s", last.Cluster, shell.Quote(d.Key))
 	}
@@ -75,6 +75,9 @@ func (h *Handlers) Restore(rq web.Request) error {
 		next, err = h.planRecovery(rq, &d, serving)
 	} else {
 		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
+	}
+	if err == nil {
+		err = checkRestorePreview(rq, &d, last.ID, &next.ObjectRestore)
 	}
 	isBare := id == b.ID && !b.Merged && !b.Replaced
 	if dryRun && isBare && d.EffectiveBackup().Collects() {
@@ -91,6 +94,16 @@ func (h *Handlers) Restore(rq web.Request) error {
 	rq.SetAuditName(d.Key + "/" + next.Cluster + "/" + cmp.Or(b.ID, id))
 	rq.SetAuditObjectCount(b.Objects)
 	return rq.AnswerResult(next.ObjectRestore, err)
+}
+
+// checkRestorePreview calls CheckPreview for the restore next. lastID is the id of the restore before it, whose objects
+// it would replace.
+func checkRestorePreview(rq web.Request, d *model.Deployment, lastID string, next *model.ObjectRestore) error {
+	backups := []string{next.Backup.ID}
+	for _, loss := range next.Losses {
+		backups = append(backups, loss.ID)
+	}
+	return rq.CheckPreview(d.CreatedAt, lastID, backups)
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name. A merged one is only previewed, and the

@@ -110,7 +110,7 @@ func (w *setWrite) run() (first *prediction, _ error) {
 			w.slot.Release()
 		}
 		g := checkClustersAndDeployments
-		if w.pre.Version != 0 {
+		if w.pre.Version != 0 || w.rq.HasPreview() {
 			g = checkAllVersions
 		} else if attempt > maxConditionalAttempts {
 			g = checkNoVersions
@@ -139,7 +139,12 @@ func (w *setWrite) prepare() (*prediction, error) {
 	// A version mismatch is tolerated for a retried request: it has an idempotency key, finds its own changes already
 	// stored, and has nothing left to do.
 	if moved && (w.dryRun || w.key == "" || len(found.changes(checkAllVersions)) > 0) {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "something changed since the preview, so nothing was stored; review the changes again")
+		return nil, web.ErrPreviewChanged()
+	}
+	if len(w.done) == 0 && (w.rq.HasPreview() || w.dryRun && !w.a.isBatch) {
+		if err := w.rq.CheckPreview(found.version, found.effectsByName(), found.dependentEditions()); err != nil {
+			return nil, err
+		}
 	}
 	if w.checked != nil && w.checked.version == found.version { // only statuses have changed
 		found.mistakes = w.checked.mistakes

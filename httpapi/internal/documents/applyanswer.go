@@ -47,8 +47,8 @@ type appliedObject struct {
 	RolloutCount int   `json:"rolls,omitzero"`
 	OtherPlans   []any `json:"others,omitzero"`
 	Omitted      int   `json:"omitted,omitzero"`
-	// Generation, EndsRollback and Owner are set only for a batch. Generation is the object's generation after the
-	// write. EndsRollback is the revision to which a rollback had pinned the deployment, if the write removes that pin.
+	// Generation is the object's generation after the write. EndsRollback and Owner are set only for a batch.
+	// EndsRollback is the revision to which a rollback had pinned the deployment, if the write removes that pin.
 	// Owner is the package of a deployment that was not deleted because it belongs to another package.
 	Generation   uint64 `json:"generation,omitzero"`
 	EndsRollback uint64 `json:"ends_rollback,omitzero"`
@@ -61,10 +61,13 @@ type appliedPlan struct {
 	// Would is what the write does to the deployment; see plans.Answer.
 	Would string `json:"would"`
 	// Reason and Message explain why there is no plan. Shortfall explains why fewer clusters were chosen than needed.
-	Reason       string             `json:"reason,omitzero"`
-	Message      string             `json:"message,omitzero"`
-	Shortfall    string             `json:"shortfall,omitzero"`
-	WaitReason   string             `json:"waits,omitzero"`
+	Reason     string   `json:"reason,omitzero"`
+	Message    string   `json:"message,omitzero"`
+	Shortfall  string   `json:"shortfall,omitzero"`
+	WaitReason string   `json:"waits,omitzero"`
+	Ways       []string `json:"ways,omitzero"`
+	// IsPaused means that no cluster changes until a user resumes the rollout.
+	IsPaused     bool               `json:"paused,omitzero"`
 	Changes      []model.PlanChange `json:"changes"`
 	Group        *model.GroupPlan   `json:"group,omitzero"`
 	Waves        []model.Wave       `json:"waves,omitzero"`
@@ -137,8 +140,9 @@ func (o *applyAnswerBuilder) warn(id, text string) {
 
 func (o *applyAnswerBuilder) describe(one *predictedObject, thing *appliedObject) error {
 	*thing = appliedObject{Kind: one.kind, Name: one.name, Outcome: cmp.Or(one.deletion, web.OutcomeText(one.outcome)), Line: o.a.line(one.id(), ""), Diff: one.diff}
+	thing.Generation = one.stamp.Generation
 	if o.a.isBatch {
-		thing.Generation, thing.EndsRollback, thing.Owner = one.stamp.Generation, one.endsRollback, one.owner
+		thing.EndsRollback, thing.Owner = one.endsRollback, one.owner
 	}
 	switch {
 	case one.deletion != "":
@@ -187,6 +191,7 @@ func (o *applyAnswerBuilder) plan(key string, explain bool) (_ plans.Answer, isP
 		return plans.Answer{}, false, nil
 	}
 	planned, err := plans.Make(o.rq, subject, explain)
+	planned.IsPaused = subject.Deployment.IsPaused()
 	if slices.ContainsFunc(planned.Changes, plans.ChangesUnit) {
 		o.rolls[subject.Deployment.PackageName]++
 	}
@@ -217,7 +222,7 @@ func (a *applyRequest) show(p plans.Answer) any {
 	if a.isBatch {
 		return p.Short()
 	}
-	short := appliedPlan{ID: p.ID, Would: p.Would, WaitReason: p.Waits, Changes: p.Changes, Group: p.Group, Waves: p.Waves, HeldClusters: p.Held}
+	short := appliedPlan{ID: p.ID, Would: p.Would, WaitReason: p.Waits, Ways: p.Ways, IsPaused: p.IsPaused, Changes: p.Changes, Group: p.Group, Waves: p.Waves, HeldClusters: p.Held}
 	if !a.targets.MayFillShortfall(p.UnknownEnvs) {
 		short.Reason, short.Message, short.Shortfall = p.Reason, p.Message, p.Shortfall
 	}

@@ -89,6 +89,30 @@ type dependentDeployment struct {
 	generation uint64
 }
 
+// dependentEditions lists, by package, the deployments outside the manifest that the write rolls out.
+func (f *prediction) dependentEditions() map[string][]web.Edition {
+	editions := map[string][]web.Edition{}
+	for pkg, dependents := range f.dependents {
+		for _, d := range dependents {
+			editions[pkg] = append(editions[pkg], web.Edition{Name: d.key, Generation: d.generation})
+		}
+	}
+	return editions
+}
+
+// effectsByName lists, by cluster, the deployments that would come to it and those that would leave it.
+func (f *prediction) effectsByName() map[string][2][]string {
+	names := map[string][2][]string{}
+	for cluster, effects := range f.effects {
+		var leaving []string
+		for _, d := range effects.Leaves {
+			leaving = append(leaving, d.Deployment)
+		}
+		names[cluster] = [2][]string{effects.Comes, leaving}
+	}
+	return names
+}
+
 func (f *prediction) warn(a *applyRequest, id, text string) {
 	f.warnings = append(f.warnings, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
 }

@@ -200,7 +200,7 @@ func DeleteDeployment(rq web.Request, name string) error {
 	case dryRun && cluster != "":
 		return noDryRunWith("cluster")
 	case dryRun:
-		return dryRunDeleteDeployment(rq, name)
+		return deletionOfDeployment(name).dryRun(rq)
 	}
 	key, pre, err := rq.WriteOptions()
 	if err != nil {
@@ -251,7 +251,7 @@ func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondi
 	if err != nil {
 		return err
 	}
-	res, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: pre.Version}, id)
+	res, err := deletionOfDeployment(name).commit(rq, id, pre)
 	if err != nil {
 		return pre.TranslateError(err)
 	}

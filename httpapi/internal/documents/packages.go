@@ -250,13 +250,12 @@ func DeletePackage(rq web.Request, name string) error {
 		return err
 	}
 	if dryRun {
-		return dryRunDeletePackage(rq, name, cascade)
+		return deletionOfPackage(name, cascade).dryRun(rq)
 	}
 	if pre, err = pre.Resolve(rq, storage.PackagePrefix, name); err != nil {
 		return err
 	}
-	cmd := storage.DeletePackage{Name: name, IfMatch: pre.Version, Cascade: cascade}
-	if _, err := rq.Apply(cmd, web.CommandID(key, "")); err != nil {
+	if _, err := deletionOfPackage(name, cascade).commit(rq, web.CommandID(key, ""), pre); err != nil {
 		return pre.TranslateError(err)
 	}
 	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)

@@ -182,6 +182,11 @@ func DrainCluster(rq web.Request) error {
 	if dryRun {
 		return plans.DryRunDrain(rq)
 	}
+	if rq.HasPreview() {
+		if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error { return plans.CheckDrainPreview(rq, r) }); err != nil {
+			return err
+		}
+	}
 	return changeCluster(rq, "draining", func(c *model.Cluster) { c.Draining = true })
 }
 
@@ -258,7 +263,7 @@ func DeleteCluster(rq web.Request, name string) error {
 	if pre, err = pre.Resolve(rq, storage.ClusterPrefix, name); err != nil {
 		return err
 	}
-	res, err := rq.Apply(storage.DeleteCluster{Name: name, IfMatch: pre.Version, Force: force}, web.CommandID(key, ""))
+	res, err := documents.DeleteCluster(rq, name, force, web.CommandID(key, ""), pre)
 	if err != nil {
 		return pre.TranslateError(err)
 	}

@@ -53,8 +53,11 @@ func RollbackDeployment(rq web.Request) error {
 			returns = []plans.Rollback{{Revision: g[0].PinnedTo()}}
 			return nil
 		}
-		returns, err = g.rollBack(rq, r, wanted, allowed)
-		return err
+		covered := editionsOf(members)
+		if returns, err = g.rollBack(rq, r, wanted, allowed); err != nil {
+			return err
+		}
+		return rq.CheckPreview(covered, members[0].Revision, returns[0].Revision)
 	}
 	if dryRun {
 		return documents.DryRunRollback(rq, change, &returns)
@@ -64,6 +67,13 @@ func RollbackDeployment(rq web.Request) error {
 		return err
 	}
 	return answerRollback(rq, members, returns[0], res, res.Outcome != storage.Unchanged || returned)
+}
+
+func editionsOf(members documents.Members) (editions []web.Edition) {
+	for _, d := range members {
+		editions = append(editions, web.EditionOf(d.Key, d.Meta))
+	}
+	return editions
 }
 
 func answerRollback(rq web.Request, members documents.Members, to plans.Rollback, res storage.Result, hasChanged bool) error {

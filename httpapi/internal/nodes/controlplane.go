@@ -150,10 +150,15 @@ func TransferLeader(rq web.Request) error {
 	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error) {
 		var body struct {
 			To string `json:"to"`
+			// From is the id of the leader that the caller has seen.
+			From string `json:"from"`
 		}
 		err := rq.DecodeOptionalBody(&body)
 		if err != nil {
 			return serverOutcome{}, err
+		}
+		if body.From != "" && body.From != rq.Node.Store.Status().LeaderID {
+			return serverOutcome{}, web.ErrPreviewChanged()
 		}
 		id := ""
 		if body.To != "" {

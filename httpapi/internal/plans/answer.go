@@ -14,6 +14,8 @@ import (
 // Answer is a deployment's plan as the API returns it: where the deployment would run, and how its units would change.
 type Answer struct {
 	model.Plan
+	// IsPaused means that no cluster changes until a user resumes the rollout. Only some short forms report it.
+	IsPaused bool `json:"-"`
 	// unaffected is the value for DeploymentPlan.Unaffected. Only the short form of a plan reports it; see Short.
 	unaffected bool
 }

@@ -33,6 +33,9 @@ func DryRunDrain(rq web.Request) error {
 		case doc == nil:
 			return web.ClusterMissing(name)
 		}
+		if err := CheckDrainPreview(rq, r); err != nil {
+			return err
+		}
 		return storage.ListDeployments(r, storage.DeploymentQuery{Cluster: name}, "", func(key string, _ []byte) (bool, error) {
 			if len(subjects) >= MaxPackagePlans {
 				answer.Omitted++
@@ -62,6 +65,25 @@ func DryRunDrain(rq web.Request) error {
 		answer.Moves = append(answer.Moves, move)
 	}
 	return rq.AnswerLarge(&answer)
+}
+
+// CheckDrainPreview calls CheckPreview for a drain of the cluster in the path. It covers the deployments that have units
+// there, but not where they would go, which changes with the load of the other clusters.
+func CheckDrainPreview(rq web.Request, r storage.Reader) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	var present []web.Edition
+	if err := storage.ListDeployments(r, storage.DeploymentQuery{Cluster: name}, "", func(key string, document []byte) (bool, error) {
+		var meta model.Meta
+		err := storage.DecodeFields(document, &meta)
+		present = append(present, web.EditionOf(key, meta))
+		return true, err
+	}); err != nil {
+		return err
+	}
+	return rq.CheckPreview(present)
 }
 
 // annotateDrains adds to a plan, for each draining cluster, whether the deployment will leave that cluster soon or
@@ -114,6 +136,7 @@ func planDrainMove(node *web.Node, subject Subject, cluster string, taken map[st
 		if _, held := MergeWithUnits(made, subject, in.Clusters).UnitAtStakeIn(cluster); held {
 			move.Stays = "its objects there would be lost"
 		}
+		move.Stops = move.Stays == ""
 		return move, nil
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
 		move.Stays = cmp.Or(made.StrandedReason, made.Shortfall, "no other cluster fits")

@@ -47,7 +47,7 @@ func Promote(rq web.Request, pkg string) error {
 		if err == nil {
 			return rq.AnswerLarge(&p.result)
 		}
-		if model.CodeOf(err) != model.CodeFailedPrecondition || attempt == web.MaxUpdateAttempts {
+		if !web.IsLostRace(err) || attempt == web.MaxUpdateAttempts {
 			return err
 		}
 	}
@@ -115,6 +115,9 @@ func (p *promotion) prepare(r storage.Reader) error {
 	if size := plans.SizeOf(p.commands...); size > plans.MaxAtomicWriteBytes {
 		return web.InvalidField("to", "a promotion is one write; this one would have %d KiB, and the limit is %d KiB; promote fewer deployments at a time", size>>10, plans.MaxAtomicWriteBytes>>10)
 	}
+	if err := p.checkPreview(r, identity, version); err != nil {
+		return err
+	}
 	if identity == p.reviewed {
 		return nil
 	}
@@ -123,6 +126,19 @@ func (p *promotion) prepare(r storage.Reader) error {
 	}
 	p.reviewed = identity
 	return nil
+}
+
+// checkPreview calls CheckPreview. Unlike a stored version, the latest content can change under its name.
+func (p *promotion) checkPreview(r storage.Reader, identity, version string) error {
+	var latest uint64
+	if version == model.Latest {
+		document, err := r.Get(storage.PackageKey(p.pkg))
+		if err != nil {
+			return err
+		}
+		latest = storage.ResourceVersion(document)
+	}
+	return p.rq.CheckPreview(identity, latest)
 }
 
 // unchangedPut returns a command that changes nothing, and is rejected if the deployment or its status has changed.
@@ -190,7 +206,7 @@ func (p *promotion) describe(before storage.Reader, was *model.Deployment, s pla
 	if err != nil {
 		return nil, err
 	}
-	one.Plan = planned.Plan
+	one.Plan, one.Paused = planned.Plan, s.Deployment.IsPaused()
 	if !p.dryRun {
 		one.Plan.Units, one.Plan.Verdicts = nil, nil
 	}

@@ -84,6 +84,45 @@ func (s *LossComparison) EachMissing(ctx context.Context, loss Backup, visit fun
 	})
 }
 
+// NewestAfter returns the newest intact backup that a loss's site has had since, or the zero value. all is in the order
+// of List.
+func NewestAfter(all []Backup, loss Backup) Backup {
+	for _, b := range all {
+		if b.folder == loss.folder && b.ID > loss.ID && !b.isAside() && !b.Damaged {
+			return b
+		}
+	}
+	return Backup{}
+}
+
+// LackingObjects counts the objects of a loss with entries that the backup newest lacks or has with other values, and
+// names the first of them. newest may be the zero value. Nothing is stored.
+func (a *Archive) LackingObjects(ctx context.Context, key string, loss, newest Backup) (count int, ids []string, _ error) {
+	s, err := a.subject(ctx, key)
+	if err != nil {
+		return 0, nil, err
+	}
+	present := objectSource(func(func(model.Object) error) error { return nil })
+	if newest.ID != "" {
+		present = a.objectsOf(ctx, newest)
+	}
+	lacking, err := a.lacking(ctx, &s, loss, present)
+	if err != nil {
+		return 0, nil, err
+	}
+	err = a.objectsOf(ctx, loss)(func(o model.Object) error {
+		if len(lacking.keysIn(o)) == 0 {
+			return nil
+		}
+		count++
+		if len(ids) < maxExamples {
+			ids = append(ids, o.ID)
+		}
+		return nil
+	})
+	return count, ids, err
+}
+
 // conflictsFile is the content of the file with conflictsSuffix.
 type conflictsFile struct {
 	Count    int              `json:"count"`

@@ -162,6 +162,14 @@ func (s *State) find(name string) *storage.Publication {
 	return nil
 }
 
+// StampOf identifies the present version of a publication. It is 0 if there is none.
+func (s *State) StampOf(name string) int64 {
+	if present := s.find(name); present != nil {
+		return present.Stamp
+	}
+	return 0
+}
+
 func (s *State) isSuspended(p *storage.Publication) bool { return p.Restored != s.restored }
 
 func shareIDs(a, b *storage.Publication) bool {

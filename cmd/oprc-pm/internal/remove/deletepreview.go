@@ -110,6 +110,12 @@ func (d *deletion) printPreview(name string, isCluster bool, planned model.Delet
 	for _, claim := range planned.Claims {
 		d.p.Printf("  the objects on claim %s stay\n", claim)
 	}
+	if len(planned.Publications) > 0 {
+		d.p.Printf("  this deletes the publications %s, with their histories\n", model.NameList(planned.Publications))
+	}
+	if len(planned.Offline) > 0 {
+		d.p.Printf("  the deletion ends only when these offline clusters have returned: %s\n", model.NameList(planned.Offline))
+	}
 	if planned.Message != "" {
 		d.p.Warn(name, planned.Message)
 	}
