@@ -164,6 +164,10 @@ ui-picture: ui-modules ## draw the manual's pictures of the console, in docs; ne
 	  go -C deploy/tools test ./console -count=1 -run 'TestFleetPictures/readme$$|TestFrontPicture' -args -pictures "$$dir" && \
 	  cp "$$dir/front-1280.png" docs/console.png && cp "$$dir/fleet-readme-cart-1280-light.png" docs/tree.png
 
+.PHONY: ui-over
+ui-over: ui-modules ## run the console's tests over HTTPS with single sign-on, and over etcd; needs Chromium
+	@for setting in sign-on etcd; do go -C deploy/tools test ./console -count=1 -timeout 30m -args -over=$$setting || exit 1; done
+
 # For how long: make ui-figures FOR=1m
 FOR ?= 10m
 

@@ -127,7 +127,13 @@ func (b *tab) scheme(name string) {
 
 func (b *tab) open(url string) {
 	b.Helper()
+	url = b.throughFront(url)
 	b.do(chromedp.Navigate(url))
+}
+
+func (b *tab) reload() {
+	b.Helper()
+	b.do(chromedp.Reload())
 }
 
 // goTo changes the address after the #, as a link that somebody sent.
@@ -199,7 +205,7 @@ func (b *tab) see(texts ...string) {
 
 // named finds the first link, button or field in sight that is called so.
 const named = `(name => [...document.querySelectorAll("a, button, input, select, summary, textarea")].find(e =>
-	e.checkVisibility() && !e.disabled && (e.getAttribute("aria-label") ?? e.innerText).trim() === name))`
+	e.checkVisibility() && !e.disabled && e.ariaDisabled !== "true" && (e.getAttribute("aria-label") ?? e.innerText).trim() === name))`
 
 // aim returns a point in an element, or nothing if there is no element. A live page can change before the
 // mouse arrives. So the next click is stopped if it hits something else, and "missed" stays true.

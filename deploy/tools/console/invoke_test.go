@@ -61,7 +61,7 @@ func TestInvoke(t *testing.T) {
 	_, unit := observedAs(model.StateRunning, []string{"south-01"})
 	unit.ID, unit.DeploymentKey, unit.Cluster, unit.Generation = "cart-s", "cart", "south-01", 1
 	p.apply(storage.RecordUnitStatus{Deployment: "cart", Generation: 1, Put: []model.UnitStatus{unit}}, nil)
-	b.fill("cluster", "south-01")
+	b.enterInto(".invoke [aria-label=Cluster]", "south-01")
 	b.fill("data", "@x")
 	b.see("printf %s '@x' | oprc-pm invoke cart open --object c1 --cluster south-01 --data @-")
 	b.click("Call")

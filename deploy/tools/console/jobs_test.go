@@ -86,7 +86,7 @@ func TestTakingBack(t *testing.T) {
 	b.goTo("#/")
 	b.click("cart")
 	b.click("History")
-	b.see("Revision 1", "reached all its clusters", "never ran everywhere", "Current")
+	b.see("Revision 1", " passed ", "never ran everywhere", "Current")
 	b.click("Diff")
 	b.see("container_image: broken:1")
 	b.clicks = 0

@@ -107,7 +107,7 @@ func bundle(ui, entry string) (string, error) {
 		JSX:               api.JSXAutomatic,
 		JSXImportSource:   "preact",
 		LegalComments:     api.LegalCommentsNone,
-		LineLimit:         200,
+		LineLimit:         1000,
 		Outfile:           "out",
 	})
 	if len(result.Errors) > 0 {

@@ -182,7 +182,7 @@ func TestBadNight(t *testing.T) {
 			b, p, name := newTab(t), newBadNight(t, sites), fmt.Sprintf("night-bad-%d-", sites)
 			b.open(p.url)
 			b.see("4 items need attention")
-			b.seeRow("Rolled back", "shop (stock, till)", checkFailure, "apply the release again")
+			b.seeRow("Rolled back", "shop (stock, till)", checkFailure, "Ship the fix")
 			b.seeRow("Behind", missedSite, "offline in the window", "revision 2 of prices", "in 1", "oprc-pm rollout resume prices --now")
 			b.seeRow("Frozen", frozenSite, "revision 2 of prices", "oprc-pm clusters window previous --cluster "+frozenSite)
 			b.see("2 rolled back")
@@ -296,7 +296,7 @@ func TestAnAutomaticRollback(t *testing.T) {
 		return nil
 	})
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", strings.Replace(file, "till:1", "till:throws", 1))
-	b.seeRow("Rolled back", "shop (stock, till)", "oaas-2", "apply the release again")
+	b.seeRow("Rolled back", "shop (stock, till)", "oaas-2", "Ship the fix")
 	b.seeRow("Rolled back", "group shop", "oaas-2")
 	b.fits("rollback-overview")
 	b.goTo("#/deployments/till")

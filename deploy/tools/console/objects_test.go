@@ -29,8 +29,7 @@ func (talkingPods) OpenShard(context.Context, model.RunningGrid, string, uint32)
 	return emptyShard{}, nil
 }
 
-// TestViewerSeesNoObjects: a viewer reads why the tab is empty. The session does not show that the
-// developer of another project is only a viewer here, so the page learns that from the refusal.
+// TestViewerSeesNoObjects: a viewer reads why the tab is empty, also one who is the developer of another project.
 func TestViewerSeesNoObjects(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)
@@ -38,7 +37,7 @@ func TestViewerSeesNoObjects(t *testing.T) {
 	p.addProject("payroll")
 	b.open(p.url + "/#/deployments/cart/objects")
 	b.signIn(p.tokenWith(model.Grant{Role: model.RoleDeveloper, Project: "payroll"}, model.Grant{Role: model.RoleViewer, Project: model.DefaultProject}))
-	b.see("You may not see these objects: this needs the role developer in project default")
+	b.see("You need the developer role to see objects")
 	b.sound("objects-other-team")
 	b.click("Sign out")
 	b.signIn(p.token(model.RoleViewer))
@@ -89,7 +88,7 @@ func (b *tab) find(prefix string) {
 // cells returns the texts in the body of a table, row by row.
 func (b *tab) cells(table string) []string {
 	b.Helper()
-	return eval[[]string](b, `[...document.querySelectorAll("table[aria-label=`+table+`] tbody tr")].map(r => [...r.cells].map(c => c.innerText).join(" = "))`)
+	return eval[[]string](b, `[...document.querySelectorAll("table[aria-label=`+table+`] tbody tr")].map(r => [...r.cells].slice(0, 2).map(c => c.innerText).join(" = "))`)
 }
 
 func TestObjects(t *testing.T) {

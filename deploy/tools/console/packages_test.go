@@ -79,17 +79,17 @@ func TestDeleting(t *testing.T) {
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}
-	b.wait("the button waits", `document.querySelector("dialog button.danger").disabled`)
+	b.wait("the button waits", `document.querySelector("dialog button.danger")?.ariaDisabled === "true"`)
 	eval[string](b, `document.querySelector("dialog input").focus() ?? ""`)
 	b.press("cart")
 	b.click("Delete cart")
-	b.see("cart was deleted")
+	b.see(`Deployment "cart" was deleted`)
 
 	b.goTo("#/packages/example")
 	b.click("Delete…")
 	b.see("1 deployment goes with it: Record", "oprc-pm delete package example --cascade")
 	b.picture("delete", "few", "light")
-	b.wait("the button waits", `[...document.querySelectorAll("dialog button")].find(b => b.innerText === "Delete example")?.disabled`)
+	b.wait("the button waits", `[...document.querySelectorAll("dialog button")].find(b => b.innerText === "Delete example")?.ariaDisabled === "true"`)
 	eval[string](b, `document.querySelector("dialog input").focus() ?? ""`)
 	b.press("example")
 	b.click("Delete example")

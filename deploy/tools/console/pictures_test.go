@@ -80,18 +80,21 @@ func TestFrontPicture(t *testing.T) {
 	back := model.AutomaticRollback{Revision: 3, At: ago(time.Hour), Cause: failure, Cluster: "dev-1"}
 	p.release("hello-dev", model.Rollout{ReturnTo: 2}, model.RolloutStatus{RolledBack: back}, nil, "1.0.0", "1.1.0", "1.2.0", "1.1.0")
 	p.tellOf(1, model.Event{Type: model.EventWarning, Reason: "RolledBack", Message: failure}, "hello-dev")
+	all := p.clusters
 	for i, stage := range []struct {
 		key      string
-		clusters int
-	}{{"hello-prod", 8}, {"hello-staging", 1}} {
+		clusters []model.ClusterInfo
+	}{{"hello-prod", all[2:]}, {"hello-staging", all[1:2]}} {
+		p.clusters = stage.clusters
 		p.release(stage.key, model.Rollout{}, model.RolloutStatus{}, nil, "1.0.0", "1.1.0")
-		message := fmt.Sprintf("revision 2 runs in %[1]d of %[1]d clusters", stage.clusters)
+		message := fmt.Sprintf("revision 2 runs in %[1]d of %[1]d clusters", len(stage.clusters))
 		p.tellOf(3+2*i, model.Event{Type: model.EventNormal, Reason: "RolloutComplete", Message: message}, stage.key)
 	}
+	p.clusters = all
 	b := newTab(t)
 	b.open(p.url)
 	b.seeRow("Rolled back", "hello-dev", failure)
-	b.seeRow("Released", "hello-prod", "8 of 8 clusters")
+	b.seeRow("Released", "hello-prod", "8 of 8 sites")
 	b.see("3 of 3 healthy")
 	b.fits("front")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -21,7 +22,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
-	"github.com/oprc/oprc-pm/storage/memory"
 )
 
 // platform is the API over a made-up state, so that tests can show pages that would take long to
@@ -29,7 +29,7 @@ import (
 type platform struct {
 	testing.TB
 	url      string
-	store    *memory.Store
+	store    closingStore
 	clusters []model.ClusterInfo
 	shop     model.Package
 	trends   *trend.Recorder
@@ -49,11 +49,17 @@ func newPlatform(t testing.TB, change func(*httpapi.Config)) *platform {
 // newPlatformWith is newPlatform that believes issuers.
 func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issuers.Set) *platform {
 	t.Helper()
-	p := &platform{TB: t, store: memory.New(fsm.NewMachine()), trends: trend.NewRecorder(time.Now().Add(-time.Hour))}
+	p := &platform{TB: t, store: newStore(t), trends: trend.NewRecorder(time.Now().Add(-time.Hour))}
 	cfg := httpapi.DefaultConfig()
 	cfg.Auth = config.AuthOff // some tests put a proxy in front
 	if change != nil {
 		change(&cfg)
+	}
+	var outside *front
+	if *over == overSignOn && cfg.Auth == config.AuthOff {
+		outside = newFront(t)
+		cfg.Auth, cfg.PublicURL = config.AuthEnforce, outside.URL
+		believed = issuers.New(outside.issuers, slog.New(slog.DiscardHandler))
 	}
 	server := httpapi.New(cfg, httpapi.Deps{
 		Store: p.store, Clusters: knownClusters{p}, Admin: threeServers{platform: p}, Snapshots: dailyBackups{platform: p}, PlanInput: p.planInput,
@@ -74,6 +80,12 @@ func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issue
 			t.Errorf("end the server: %v", err)
 		}
 	})
+	if outside != nil {
+		token := p.token(model.RoleAdmin)
+		grant, err := storage.NewGrantRecord(model.Grant{Principal: employee, Role: model.RoleAdmin, Project: model.AllProjects})
+		p.apply(storage.PutAccess{Seen: p.accessIndex(), Records: []storage.AccessRecord{grant}}, err)
+		p.url = outside.leadTo(t, p.url, func() (string, error) { return token, nil })
+	}
 	return p
 }
 

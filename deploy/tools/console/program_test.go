@@ -25,6 +25,8 @@ type program struct {
 	addr string
 	cmd  *exec.Cmd
 	log  string
+	// setting is how the program runs, unless it is nil.
+	setting *setting
 }
 
 // built is the program, built once for all tests.
@@ -71,8 +73,17 @@ func freeAddr(t testing.TB) string {
 // newProgram starts the program with the example in it, and with further flags of dev.
 func newProgram(t testing.TB, flags ...string) *program {
 	t.Helper()
+	return newProgramOver(t, *over, flags...)
+}
+
+// newProgramOver is newProgram in one of the settings of the flag -over.
+func newProgramOver(t testing.TB, over string, flags ...string) *program {
+	t.Helper()
 	p := &program{TB: t, dir: t.TempDir(), addr: freeAddr(t)}
 	p.url = "http://" + p.addr
+	if over != "" {
+		p.putOver(over)
+	}
 	p.log = filepath.Join(p.dir, "log")
 	p.start(append(flags, "--example")...)
 	t.Cleanup(func() {
@@ -89,6 +100,9 @@ func newProgram(t testing.TB, flags ...string) *program {
 func (p *program) start(args ...string) {
 	p.Helper()
 	path, err := built()
+	if p.setting != nil {
+		path, err = builtWithSettings()
+	}
 	if err != nil {
 		p.Fatal(err)
 	}
@@ -100,6 +114,9 @@ func (p *program) start(args ...string) {
 	p.cmd = exec.Command(path, append([]string{"dev", "--http-addr", p.addr, "--data-dir", filepath.Join(p.dir, "data")}, args...)...)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.dir}
+	if p.setting != nil {
+		p.cmd.Env = append(p.cmd.Env, "TEST_SETTINGS="+p.setting.config, "TEST_API="+p.url)
+	}
 	if err := p.cmd.Start(); err != nil {
 		p.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -61,11 +60,7 @@ func TestALossIsMendedAndDismissed(t *testing.T) {
 	})
 	p.importObjects("till/import"+site, `{"id":"r-9","entries":{"cents":349}}`)
 	p.send(http.MethodPost, p.url+"/api/v1/deployments/till/backups"+site, "", "")
-	log, err := os.ReadFile(p.log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.send(http.MethodDelete, regexp.MustCompile(`http://\S+/shop-1/`).FindString(string(log))+"disk", "", "")
+	p.control(http.MethodDelete, "shop-1/disk")
 	b.goTo("#/clusters/shop-1")
 	b.see("former volume had objects that the site lacks", command)
 	b.sound("loss-site")
@@ -74,15 +69,25 @@ func TestALossIsMendedAndDismissed(t *testing.T) {
 	b.see("In shop-1, a former volume had objects that the site lacks", command, "Unit warning")
 	b.sound("loss-deployment")
 
-	b.goTo("#/deployments/till/backups" + site)
-	b.click("Bring the objects back…")
+	b.click("Bring the objects back…\nof till in shop-1")
 	b.see("The site keeps all entries", command)
 	b.sound("loss-dialog")
-	b.click("Bring them back")
-	b.see("Conflicts", "has left 1 conflict", "lost 349, and the site has 120")
+	p.api(http.MethodPost, "deployments/till/restores"+site+"&backup=lost", "")
+	p.await("deployments/till/restores", `"step":"Done"`)
+	b.refusedAt("Bring them back", "The site keeps all entries")
+	b.confirm("Bring them back")
+	b.see("Conflicts", "has left 1 conflict", "lost 349, and the site has 120", "that loss stays open")
 	b.sound("loss-conflict")
-	b.click("Dismiss…\n" + regexp.MustCompile(`Backup (\S+) has`).FindStringSubmatch(eval[string](b, "document.body.innerText"))[1])
-	b.click("Dismiss the loss")
+	b.click("Dismiss…\n" + regexp.MustCompile(`Backup (\S+) has`).FindStringSubmatch(b.text())[1])
+	b.seeInDialog("has 1 object that the site's newest backup lacks, or has with other values: r-9")
+	p.api(http.MethodPost, "deployments/till/backups"+site, "")
+	b.refusedAt("Dismiss the loss", "other values: r-9")
+	b.sound("loss-dismissal")
+	b.confirm("Dismiss the loss")
+	b.wait("no word of the closed loss", `!/stays open|Conflicts/.test(document.body.innerText)`)
+	b.click("Restore the latest…")
+	b.confirm("Replace the objects")
+	b.see("Done", "The replaced objects are in backup")
 	b.goTo("#/clusters/shop-1")
 	b.seeRow("Running", "till")
 }

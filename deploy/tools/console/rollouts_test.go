@@ -100,7 +100,7 @@ func TestPinnedClass(t *testing.T) {
 	b, p := newTab(t), newProgram(t, "--as", "platform")
 	p.release("1", "{wave: 1}")
 	b.open(p.url + "/#/deployments/cart/history")
-	b.see("reached all its clusters")
+	b.see(" passed ")
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", `name: shop
 classes: [{key: Cart, function_bindings: [{name: pong, function_key: cart}]}]
 functions: [{key: cart, provision_config: {container_image: "cart:1"}}]

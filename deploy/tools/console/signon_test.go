@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -9,10 +8,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/security"
-	"github.com/chromedp/chromedp"
 
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
@@ -52,10 +47,7 @@ func TestSignOn(t *testing.T) {
 	p.apply(storage.PutAccess{Records: []storage.AccessRecord{grant}}, err)
 
 	b := newTab(t)
-	b.do(chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
-		_, err := cdp.Call(ctx, t, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
-		return err
-	}))
+	b.trustAnyCertificate()
 	b.open(outside.URL + "/#/deployments/checkout")
 	b.see("Sign in with corp", "Token")
 	b.picture("signon", "few", "light")

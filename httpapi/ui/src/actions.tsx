@@ -1,16 +1,27 @@
-import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ApiError, read, send, words } from "./api";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type ApiError, words } from "./api";
 import { session } from "./live";
-import { Failure } from "./parts";
-import { useStore } from "./store";
+import { Store, useStore } from "./store";
 
-/** The kinds of resources for which the session reports permissions. */
-export type Kind = "packages" | "deployments" | "clusters" | "nodes" | "backups" | "publications" | "state";
+/** The kinds of resources for which the session reports permissions. releases stands for protected deployments. */
+export type Kind = "packages" | "deployments" | "releases" | "clusters" | "nodes" | "backups" | "publications" | "state";
+
+/** The package or deployment that a page is about. A user's rights depend on its project and its protection. */
+export const Scope = createContext<{ project?: string; protected?: boolean } | null>(null);
 
 /** The role that the user lacks for a change, or "" if the change is allowed. */
 export function useLack(kind: Kind): string {
-  return useStore(session)?.needs[kind] ?? "";
+  const scope = useContext(Scope);
+  const user = useStore(session);
+  const inProjects = new Map(Object.entries((scope && user?.needs_in) ?? {}));
+  const needs = inProjects.get(scope?.project ?? "default") ?? inProjects.get("*") ?? user?.needs;
+  return needs?.[scope?.protected && kind === "deployments" ? "releases" : kind] ?? "";
+}
+
+/** Gives the focus to the page if nothing has it, or if it is still at from. */
+export function rescueFocus(from: Element | null = null): void {
+  if ([document.body, from].includes(document.activeElement)) document.getElementById("main")?.focus({ preventScroll: true });
 }
 
 /** A button that changes something. Users without permission see it disabled, with the missing role. */
@@ -19,20 +30,47 @@ export function Act({ kind, look, onClick, busy, about, children }: {
   /** Without one it is a second button. */
   look?: "main" | "danger" | "main danger" | undefined;
   onClick: (click: MouseEvent) => void;
-  busy?: boolean;
+  /** It ignores clicks, but keeps the focus, which a disabled button would lose. */
+  busy?: boolean | undefined;
   /** Distinguishes buttons of the same name for screen readers. */
   about?: string;
   children: ComponentChildren;
 }) {
   const lack = useLack(kind);
   const known = useStore(session) !== null;
+  const button = useRef<HTMLButtonElement>(null);
+  // Many actions remove their own button.
+  useLayoutEffect(() => {
+    const own = button.current;
+    return () => void (document.activeElement === own && requestAnimationFrame(() => rescueFocus()));
+  }, []);
   return (
-    <button type="button" class={look} disabled={!known || lack !== "" || busy} title={lack && `You need the ${lack} role.`} onClick={onClick}>
+    <button type="button" ref={button} class={look} disabled={!known || lack !== ""} aria-disabled={busy} title={lack && `You need the ${lack} role.`} onClick={(click) => busy || onClick(click)}>
       {children}
       {about && <span class="unseen"> {about}</span>}
     </button>
   );
 }
+
+/** The open dialog. It is drawn apart from its button, which may vanish just when the dialog has to say that something has changed. */
+export const openDialog = new Store<ComponentChildren>(null);
+
+/** A button that opens a dialog. That keeps the values of this moment, so it must read all that may change by itself. */
+export function Opener({ dialog, ...button }: Omit<Parameters<typeof Act>[0], "onClick"> & { dialog: (close: () => void) => ComponentChildren }) {
+  const scope = useContext(Scope);
+  const open = (): void => {
+    const close = (): void => void (openDialog.value === own && openDialog.set(null));
+    const own = (
+      <Scope value={scope} key={++opened}>
+        {dialog(close)}
+      </Scope>
+    );
+    openDialog.set(own);
+  };
+  return <Act {...button} onClick={open} />;
+}
+
+let opened = 0;
 
 /** Explains why the buttons next to it are disabled. */
 export function Lack({ kind, what = "change this" }: { kind: Kind; what?: string }) {
@@ -44,52 +82,11 @@ export function Lack({ kind, what = "change this" }: { kind: Kind; what?: string
   ) : null;
 }
 
-/** Does something to a document that is shown. */
-export async function change(document: string, action: string, shown: { resource_version: number; generation: number }, body?: unknown): Promise<void> {
-  await asShown(document, shown, (match) =>
-    send(`${document}/${action}`, {
-      method: "POST",
-      headers: { "If-Match": match, "Content-Type": "application/json" },
-      body: body === undefined ? null : JSON.stringify(body),
-    }),
-  );
-}
-
-/** Asks what a write would do. */
-export async function preview<T>(method: string, path: string, body?: unknown, warn?: (texts: string[]) => void): Promise<T> {
-  const response = await send(path + (path.includes("?") ? "&" : "?") + "dry_run=true", {
-    method,
-    headers: { "Content-Type": "application/json" },
-    body: body === undefined ? null : JSON.stringify(body),
-  });
-  warn?.([...(response.headers.get("Warning") ?? "").matchAll(/"([^"]*)"/g)].map((quoted) => quoted[1]!));
-  return (await response.json()) as T;
-}
-
-/**
- * Writes to the document that is shown, and to no other: what somebody else wrote meanwhile is
- * not lost. What the control plane notes of it does not count.
- */
-export async function asShown(document: string, shown: { resource_version: number; generation: number }, write: (match: string) => Promise<unknown>): Promise<void> {
-  let version = shown.resource_version;
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await write(`"${version}"`);
-      return;
-    } catch (error) {
-      if (words(error).status !== 412 || attempt === 5) throw error;
-      const now = (await read<{ resource_version: number; generation: number }>(document)).body;
-      if (now.generation !== shown.generation) throw new ApiError("Somebody changed this in the meantime, so your change was not made. The page shows the current state.", 412);
-      version = now.resource_version;
-    }
-  }
-}
-
 /** Runs an action and keeps its error. */
-export function useDoing(): { busy: boolean; error: ApiError | null; run: (what: () => Promise<void>) => Promise<boolean> } {
+export function useDoing(): { busy: boolean; error: ApiError | null; run: (what: () => Promise<unknown>) => Promise<boolean> } {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError | null>(null);
-  const run = async (what: () => Promise<void>): Promise<boolean> => {
+  const run = async (what: () => Promise<unknown>): Promise<boolean> => {
     setBusy(true);
     setError(null);
     try {
@@ -103,42 +100,4 @@ export function useDoing(): { busy: boolean; error: ApiError | null; run: (what:
     }
   };
   return { busy, error, run };
-}
-
-/** Asks for confirmation of a change that is hard to undo. */
-export function Dialog({ title, command, close, act, ready, held, children }: {
-  title: string;
-  /** The same on the command line. */
-  command: string;
-  close: () => void;
-  act: { name: string; kind: Kind; run: () => Promise<void>; destroys?: boolean };
-  ready: boolean;
-  /** Something has to be done before. */
-  held?: boolean;
-  children: ComponentChildren;
-}) {
-  const box = useRef<HTMLDialogElement>(null);
-  const { busy, error, run } = useDoing();
-  useLayoutEffect(() => box.current?.showModal(), []);
-  return (
-    <dialog ref={box} onClose={close} aria-label={title}>
-      <h2>{title}</h2>
-      <div class="preview">{children}</div>
-      {error && <Failure error={error} />}
-      <p class="soft">
-        Command line: <code>{command.split(" ").map((word, i) => [i > 0 && " ", <span>{word}</span>])}</code>
-      </p>
-      <div class="buttons">
-        {ready && (
-          <Act kind={act.kind} look={act.destroys ? "main danger" : "main"} busy={busy || held === true} onClick={async () => (await run(act.run)) && box.current?.close()}>
-            {act.name}
-          </Act>
-        )}
-        <button type="button" onClick={() => box.current?.close()}>
-          Cancel
-        </button>
-        <Lack kind={act.kind} />
-      </div>
-    </dialog>
-  );
 }

@@ -1,3 +1,4 @@
+import { forgetAll, keep, keepNoMore, kept } from "./kept";
 import { Store } from "./store";
 import type { Problem } from "./types";
 
@@ -24,37 +25,47 @@ const below = document.documentElement.dataset["below"] ?? "";
 export const base = location.pathname.replace(/\/+$/, "").slice(0, -below.length || undefined);
 
 const tokenKey = "oprc-pm.token";
+const endKey = "oprc-pm.ended";
 
 /** Why the page needs a token, in the server's words; "": it does not, as far as is known. */
-export const loginWanted = new Store("");
+export const loginWanted = new Store(kept(endKey));
+keep(endKey, "");
 
-export const signedIn = new Store(token() !== "");
+export const signedIn = new Store(kept(tokenKey) !== "");
 
-function token(): string {
-  try {
-    return sessionStorage.getItem(tokenKey) ?? "";
-  } catch {
-    return ""; // the browser keeps nothing for this page
-  }
+/** Counts the requests that were refused for a lack of rights. The user may have lost a role. */
+export const forbidden = new Store(0);
+
+/** Keeps a token until the tab is closed. */
+export function keepToken(text: string): void {
+  keep(tokenKey, text);
+  signedIn.set(true);
+  loginWanted.set("");
 }
 
-/** Keeps a token until the tab is closed; "" forgets it. */
-export function keepToken(text: string): void {
-  try {
-    if (text) sessionStorage.setItem(tokenKey, text);
-    else sessionStorage.removeItem(tokenKey);
-  } catch {
-    // Without storage nothing can be kept, and the server asks again.
-  }
-  signedIn.set(text !== "");
-  if (text) loginWanted.set("");
+/** Whether the server has shown this page anything that needs a sign-in. */
+let hasData = false;
+
+/**
+ * Drops all that was loaded or typed. Only a reload is sure to reach every copy, also those in closures and in answers
+ * that are still on their way. With a reason, the token goes too, and the new page asks for another one.
+ */
+export function endSession(reason = ""): void {
+  const token = reason ? "" : kept(tokenKey);
+  forgetAll();
+  keep(tokenKey, token);
+  if (!hasData) return loginWanted.set(reason);
+  keep(endKey, reason);
+  keepNoMore();
+  document.body.replaceChildren();
+  location.reload();
 }
 
 /** The header that marks the answer of a method. If the method failed, the request still did not. */
 export const callStatus = "X-Oprc-Call-Status";
 
 /** Sends a request; a failure throws an ApiError. */
-export async function send(path: string, init: RequestInit = {}, shown = token()): Promise<Response> {
+export async function send(path: string, init: RequestInit = {}, shown = kept(tokenKey)): Promise<Response> {
   const headers = new Headers(init.headers);
   if (shown) headers.set("Authorization", "Bearer " + shown);
   let response: Response;
@@ -64,6 +75,7 @@ export async function send(path: string, init: RequestInit = {}, shown = token()
     if (init.signal?.aborted) throw error;
     throw new ApiError("The server does not answer.", 0);
   }
+  hasData ||= response.ok && !path.startsWith("/api/v1/login");
   if (response.ok || response.headers.has(callStatus)) return response;
   const requestId = response.headers.get("X-Request-Id") ?? "";
   let message = `The server answered ${response.status} ${response.statusText}`.trim() + ".";
@@ -75,7 +87,8 @@ export async function send(path: string, init: RequestInit = {}, shown = token()
     // Something in between answered; its status is all there is to tell.
   }
   // What the server says to somebody without a token is for programs.
-  if (response.status === 401 && shown === token()) loginWanted.set(shown ? message : "Sign in with a token to use this console.");
+  if (response.status === 401 && shown === kept(tokenKey) && !loginWanted.value) endSession(shown ? message : "Sign in with a token to use this console.");
+  if (response.status === 403 && path !== "/api/v1/session") forbidden.set(forbidden.value + 1);
   throw new ApiError(message, response.status, requestId, body.problems, body.reason, body.subjects);
 }
 
@@ -97,6 +110,14 @@ export async function read<T>(path: string, signal?: AbortSignal): Promise<Answe
   return { body: (await response.json()) as T, index: Number(response.headers.get("X-Oprc-Index")), next, headers: response.headers };
 }
 
+/** Reads only the body of an answer. */
+export const get = async <T>(path: string): Promise<T> => (await read<T>(path)).body;
+
+/** Sends a POST, with a value as JSON if there is one. */
+export const post = (path: string, value?: object): Promise<Response> => send(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(value) ?? null });
+
+export const packagePath = (name: string, ...more: string[]): string => ["/api/v1/packages", encodeURIComponent(name), ...more].join("/");
+
 export const deploymentPath = (key: string, ...more: string[]): string =>
   ["/api/v1/deployments", encodeURIComponent(key), ...more].join("/");
 
@@ -104,3 +125,6 @@ export const deploymentPath = (key: string, ...more: string[]): string =>
 export function words(error: unknown): ApiError {
   return error instanceof ApiError ? error : new ApiError(String(error), 0);
 }
+
+/** Turns a refusal with the given status into a value, and lets any other failure go on. */
+export const unless = <T>(status: number, value: T) => (failure: unknown): T | Promise<never> => (words(failure).status === status ? value : Promise.reject(failure));

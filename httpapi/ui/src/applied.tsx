@@ -1,10 +1,11 @@
-import { Waits, deedText } from "./cells";
 import { Patch } from "./code";
-import { deployments, clusters } from "./live";
-import { Mark, Said, capital, count, counted, lookOf, lookOfDeployment } from "./parts";
+import { withoutPosition } from "./confirm";
+import { clusters, deployments } from "./live";
+import { Mark, Said, count, counted, listed, lookOf, lookOfDeployment } from "./parts";
+import { Removals, Units, isHeld, removalsOf } from "./plan";
 import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
-import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
+import type { Applied, AppliedThing, Problem } from "./types";
 
 /** The problems of a YAML text, each with a link to its line. */
 export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line: number) => void }) {
@@ -22,7 +23,7 @@ export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line:
             )}
             <span>
               {p.path && <strong>{p.path.replace(/^document \d+(: )?/, "")} </strong>}
-              <Said text={p.message.replace(/ \(line \d+(, column \d+)?\)$/, "")} />
+              <Said text={withoutPosition(p.message)} />
             </span>
           </li>
         );
@@ -46,9 +47,6 @@ export function Mistakes({ problems, goTo }: { problems: Problem[]; goTo: (line:
 const mostShown = 100;
 /** Up to this many changes show their diff without a click. */
 const fewChanges = 4;
-
-/** The steps that stop and remove a unit, without the removals that are already under way. */
-const removalsOf = (plan: AppliedPlan | undefined): AppliedPlan["changes"] => plan?.changes.filter((c) => c.action === "remove" && !c.under_way) ?? [];
 
 /** The number of units that the changes stop and remove. */
 export const removals = (applied: Applied): number =>
@@ -135,72 +133,32 @@ function Live({ thing }: { thing: AppliedThing }) {
   return cluster ? <Mark look={lookOf(cluster.health.status)} /> : null;
 }
 
-/** The planned changes to units. */
+const mostPlans = 5;
+
+/** The planned changes to units, also those of a package's deployments that the YAML does not name. */
 function Consequence({ thing }: { thing: AppliedThing }) {
-  const others = thing.others ?? [];
-  const named = others.slice(0, 5).map((o) => o.id);
+  const others = [...(thing.others ?? [])].sort((a, b) => Number(isHeld(b)) - Number(isHeld(a)));
+  const held = others.filter(isHeld).length;
   return (
     <>
       {thing.plan && <Units plan={thing.plan} />}
-      {thing.kind === "package" && (thing.rolls ?? 0) > 0 && (
+      {others.length > 0 && (
         <p>
-          This starts a rollout of {counted(thing.rolls!, "deployment")}.
-          {named.length > 0 && ` The YAML does not name these: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
+          {held < others.length && `This starts a rollout of ${counted(others.length - held, "deployment")}. `}
+          {held > 0 && `The change of ${counted(held, "deployment")} is held. `}
+          The YAML does not name these: {listed(others.map((o) => o.id), mostPlans)}
         </p>
       )}
-      {others.map((o) => (
+      {others.slice(0, mostPlans).map((o) => (
+        <div key={o.id} class="plan">
+          <h3>{o.id}</h3>
+          <Units plan={o} />
+        </div>
+      ))}
+      {others.slice(mostPlans).map((o) => (
         <Removals key={o.id} plan={o} of={o.id} />
       ))}
       {(thing.omitted ?? 0) > 0 && <p class="note">This preview leaves out {counted(thing.omitted!, "more deployment")}.</p>}
-    </>
-  );
-}
-
-const mostClusters = 8;
-const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + (all.length > mostClusters ? ` and ${count(all.length - mostClusters)} more` : "");
-
-/** Removals stand out, because they stop something that runs. of names the deployment, unless the heading does. */
-function Removals({ plan, of }: { plan: AppliedPlan; of?: string }) {
-  const removed = removalsOf(plan);
-  if (removed.length === 0) return null;
-  const fates = [...new Set(removed.flatMap((c) => (c.holds_objects && c.reason ? capital(c.reason) + "." : [])))];
-  return (
-    <p class="reason bad">
-      <strong>
-        This stops and removes {counted(removed.length, "unit")}
-        {of && ` of ${of}`} in {list(removed.map((c) => c.cluster))}.
-      </strong>{" "}
-      <span>{fates.slice(0, mostClusters).join(" ")}</span>
-    </p>
-  );
-}
-
-/** The waves in their order, with the approval at its place. */
-function wavesText(waves: NonNullable<AppliedPlan["waves"]>): string {
-  const steps = waves.flatMap((w, i) => {
-    const clusters = list(w.clusters) + (w.offline ? " (offline now)" : w.canary ? " (canary)" : "");
-    return w.canary && !waves[i + 1]?.canary ? [clusters, "your approval"] : [clusters];
-  });
-  return steps.slice(0, mostClusters).join("; then ") + (steps.length > mostClusters ? `; then ${counted(steps.length - mostClusters, "more step")}` : "");
-}
-
-/** The planned changes to the units of one deployment, removals first. */
-function Units({ plan }: { plan: AppliedPlan }) {
-  const told = plan.changes.filter((c) => c.action !== "remove").map(deedText);
-  return (
-    <>
-      <Removals plan={plan} />
-      {told.length > 0 && <p>{list(told)}.</p>}
-      {plan.waves && <p>Order: {wavesText(plan.waves)}.</p>}
-      {[plan.message, plan.message?.includes(plan.shortfall ?? "") ? "" : plan.shortfall].map(
-        (text, i) =>
-          text && (
-            <p class="note" key={i}>
-              {text}
-            </p>
-          ),
-      )}
-      <Waits plan={plan} />
     </>
   );
 }

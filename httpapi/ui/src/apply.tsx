@@ -4,9 +4,11 @@ import { type Allowed, Refused, isMistake, useAllowed } from "./allow";
 import { type ApiError, send, words } from "./api";
 import { Changes, Mistakes, Outcome, Problems, removals } from "./applied";
 import { Yaml } from "./code";
-import { type Conflict, Conflicting, accept, conflictOf } from "./conflict";
-import { Rescued, draft, edit, safe, wholeExample } from "./draft";
+import { previewHeader } from "./confirm";
+import { type Conflict, Conflicting, conflictsOf } from "./conflict";
+import { Rescued, draft, edit, noteOrigins, safe, wholeExample } from "./draft";
 import { Failure, counted } from "./parts";
+import { useFailure } from "./read";
 import { Rehearse } from "./rehearse";
 import { useStore } from "./store";
 import type { Applied } from "./types";
@@ -17,7 +19,7 @@ interface Preview {
   applied: Applied | null;
   /** Identifies the previewed state. Applying fails if that state has changed. */
   tag: string;
-  conflict?: Conflict | null;
+  conflicts?: Conflict[];
   error: ApiError | null;
   /** Which question it answers. */
   attempt: number;
@@ -40,8 +42,8 @@ function usePreview(text: string, permitted: boolean, allowed: Allowed): { previ
       try {
         const response = await post(allowed.on("/api/v1/apply?dry_run=true"), text, { signal: asking.signal });
         const applied = (await response.json()) as Applied;
-        const conflict = await conflictOf(applied);
-        if (!asking.signal.aborted) setPreview({ text, applied, tag: response.headers.get("ETag") ?? "", conflict, error: null, attempt });
+        const conflicts = await conflictsOf(applied);
+        if (!asking.signal.aborted) setPreview({ text, applied, tag: response.headers.get(previewHeader) ?? "", conflicts, error: null, attempt });
       } catch (failure) {
         if (!asking.signal.aborted) setPreview({ text, applied: null, tag: "", error: words(failure), attempt });
       }
@@ -51,6 +53,8 @@ function usePreview(text: string, permitted: boolean, allowed: Allowed): { previ
       asking.abort();
     };
   }, [text, permitted, allowed.flags, attempt]);
+  // The answer to an earlier draft with the same text may be out of date.
+  useLayoutEffect(() => setAttempt((n) => n + 1), [text]);
   return { preview, current: preview?.text === text && preview.attempt === attempt, again: () => setAttempt((n) => n + 1) };
 }
 
@@ -65,19 +69,21 @@ export function ApplyPage() {
   const applied = done?.text === text ? done.applied : (preview?.applied ?? null);
   const changes = applied?.things.filter((t) => t.outcome !== "unchanged").length ?? 0;
   const wrong = current ? (preview?.error?.problems ?? preview?.applied?.problems.filter((p) => p.mistake) ?? []) : [];
-  const conflict = preview?.conflict;
+  const conflicts = (done?.text !== text && preview?.conflicts) || [];
+  // "Applied" must not come back with the same text, because somebody may have changed the documents since.
+  useLayoutEffect(() => setDone(null), [text]);
+  useFailure(preview?.error);
   const goOn = (): void => {
-    accept(conflict!);
+    noteOrigins(conflicts.map((c) => c.now));
     again();
   };
   const apply = (): Promise<boolean> =>
     run(async () => {
       try {
-        const response = await post(allowed.on("/api/v1/apply"), text, { headers: { "If-Match": preview!.tag } });
+        const response = await post(allowed.on("/api/v1/apply"), text, { headers: { [previewHeader]: preview!.tag } });
         safe.set(text);
         const stored = (await response.json()) as Applied;
-        // The user's own change is no conflict for the next one. If the read fails, the next preview shows that change.
-        await conflictOf(stored).then((own) => own && accept(own), () => {});
+        noteOrigins(stored.things.flatMap(({ kind, name, generation }) => (generation ? [{ kind, name, generation }] : [])));
         setDone({ text, applied: stored });
       } catch (failure) {
         again(); // after any result, show the current state
@@ -107,14 +113,14 @@ export function ApplyPage() {
             </>
           )}
           {preview?.error && <Refusal error={preview.error} allowed={allowed} retry={again} goTo={(line) => goToLine(editor.current, line)} />}
-          {conflict && <Conflicting conflict={conflict} goOn={goOn} />}
+          {conflicts.length > 0 && <Conflicting conflicts={conflicts} goOn={goOn} />}
           {applied && (
             <>
               <Outcome applied={applied} />
               <Mistakes problems={applied.problems.filter((p) => p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               {!applied.stored && changes > 0 && (
                 <div class="buttons">
-                  <Act kind="packages" look={removals(applied) ? "main danger" : "main"} busy={busy || !current || !!conflict} onClick={() => void apply()}>
+                  <Act kind="packages" look={removals(applied) ? "main danger" : "main"} busy={busy || !current || conflicts.length > 0} onClick={() => void apply()}>
                     Apply {counted(changes, "change")}
                   </Act>
                   <code>oprc-pm apply -f FILE{allowed.flags}</code>
@@ -198,7 +204,8 @@ function Editor({ field, text, wrong, disabled }: { field: { current: HTMLTextAr
           accept=".yml,.yaml,.json"
           disabled={disabled}
           onChange={(e) => {
-            void take(e.currentTarget.files);
+            const field = e.currentTarget;
+            void take(field.files).then(() => (field.value = "")); // so that the same file can be chosen again
           }}
         />
       </label>

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { Act, Lack, useDoing, useLack } from "./actions";
-import { read, send } from "./api";
+import { get, send } from "./api";
 import { download } from "./download";
 import { platform, pollSoon, session } from "./live";
 import { Ago, Empty, Facts, Failure, Loading, Moment, Said, Until, bytes, counted } from "./parts";
-import { useRead } from "./read";
+import { Status, useRead } from "./read";
 import { useStore } from "./store";
 import { Table } from "./table";
 import type { Platform, RunningBackup, StoredBackup } from "./types";
@@ -90,7 +90,7 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
   };
   const save = async (): Promise<void> => {
     setFetched(0);
-    await download("/api/v1/cluster/snapshot", "oprc.backup", setFetched);
+    await download(send("/api/v1/cluster/snapshot"), "oprc.backup", setFetched);
   };
   return (
     <>
@@ -143,15 +143,16 @@ function Progress({ running }: { running: RunningBackup | undefined }) {
 const firstBackups = 5;
 
 function Kept({ own, places, version }: { own: string; places: number; version: string }) {
-  const { value, error, retry } = useRead(async () => (await read<StoredBackup[]>("/api/v1/cluster/snapshots")).body, [version]);
+  const reading = useRead(() => get<StoredBackup[]>("/api/v1/cluster/snapshots"), [], [version]);
+  const { value } = reading;
   const [all, setAll] = useState(false);
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  if (!value) return <Status of={reading} />;
   const ours = value.filter((b) => !own || !b.cluster_id || b.cluster_id === own).sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
   const shown = all ? ours : ours.slice(0, firstBackups);
   const others = value.length - ours.length;
   return (
     <>
-      {error && <Failure error={error} retry={retry} />}
+      <Status of={reading} />
       {ours.length === 0 ? <Empty>No backup has been made yet.</Empty> : <Table label="Backups" wraps keyOf={(b) => b.destination + "/" + b.name} rows={shown} columns={places > 1 ? columns : columns.filter((c) => c.title !== "Place")} />}
       {shown.length < ours.length && (
         <p class="more">

@@ -1,8 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { clusters } from "./live";
 import { byName } from "./names";
-import { Said, capital, count } from "./parts";
+import { Said, count } from "./parts";
 import { clusterHref } from "./route";
 
 /** A linked name; on narrow screens the reason stands below it. */
@@ -47,47 +46,6 @@ export function ClusterLinks({ names, most = 4 }: { names: string[]; most?: numb
         </button>
       )}
     </>
-  );
-}
-
-/** What each action of a plan means for a cluster. */
-const deeds: Record<string, string> = {
-  create: "gets a unit",
-  replace: "gets a new unit in place of the old one",
-  change: "changes its unit in place",
-  remove: "loses its unit",
-  keep: "keeps its unit",
-};
-
-/** A step of a plan in words. Only for the platform's CRM, which speaks gRPC, does the planner make sure that the data grid stays. */
-export function deedText({ cluster, action }: { cluster: string; action: string }): string {
-  const keeps = action === "change" && clusters.value.find((c) => c.name === cluster)?.protocol === "grpc";
-  return `${cluster} ${deeds[action] ?? action}${keeps ? " and keeps its objects" : ""}`;
-}
-
-/** What a change waits for, and what can be done about it. */
-export function Waits({ plan }: { plan: { held?: string[]; waits?: string; ways?: string[] } }) {
-  return (
-    <>
-      {plan.held?.map((text) => (
-        <p class="note" key={text}>
-          {capital(text)}
-        </p>
-      ))}
-      {plan.waits && <p class="note">Waiting: {plan.waits}</p>}
-      <Ways of={plan.ways} />
-    </>
-  );
-}
-
-export function Ways({ of }: { of: string[] | undefined }) {
-  if (!of) return null;
-  return (
-    <ul class="ways">
-      {of.map((way) => (
-        <li key={way}>{way}</li>
-      ))}
-    </ul>
   );
 }
 

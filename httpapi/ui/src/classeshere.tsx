@@ -56,7 +56,7 @@ export function ClassesHere({ name, classes, isOffline }: { name: string; classe
 const unread = (error: unknown) => <span class="soft">{error ? "unknown" : "…"}</span>;
 
 function Version({ of: { unit, revision } }: { of: ClassHere }) {
-  const { value } = useRead(() => readRevisions(unit.deployment_key), [revision]);
+  const { value } = useRead(() => readRevisions(unit.deployment_key), [unit.deployment_key], [revision]);
   const own = value?.find((r) => r.revision === revision);
   // An override may give this cluster another image.
   const code = own?.deployment?.env_overrides ? "" : codeOf(own);
@@ -68,7 +68,7 @@ function Version({ of: { unit, revision } }: { of: ClassHere }) {
 }
 
 function Published({ at: { deployment_key: key, cluster } }: { at: Unit }) {
-  const { value, error } = useRead(async () => (await read<Publication[]>(deploymentPath(key, "publications") + search({ cluster }))).body.filter((p) => p.sites > 0), [cluster, useNow(10)]);
+  const { value, error } = useRead(async () => (await read<Publication[]>(deploymentPath(key, "publications") + search({ cluster }))).body.filter((p) => p.sites > 0), [key, cluster], [useNow(10)]);
   if (!value) return unread(error);
   if (value.length === 0) return <span class="soft">none</span>;
   return (
@@ -78,7 +78,8 @@ function Published({ at: { deployment_key: key, cluster } }: { at: Unit }) {
         const version = lack ? lack.version : p.version;
         return (
           <div key={p.name}>
-            {p.name} {version && `v${version}`} {lack ? <span class="warn">(lacks v{p.version})</span> : <span class="soft">of <Moment at={p.published_at} /></span>}
+            {p.name} {version && `v${version}`} {p.lost && <span class="warn">(its file is lost) </span>}
+            {lack ? <span class="warn">(lacks v{p.version})</span> : <span class="soft">of <Moment at={p.published_at} /></span>}
           </div>
         );
       })}
@@ -96,7 +97,7 @@ export function listBackups(key: string, cluster = ""): Promise<ObjectBackup[]> 
 }
 
 function LastBackup({ of: { deployment_key: key, cluster } }: { of: Unit }) {
-  const { value, error } = useRead(() => listBackups(key, cluster), [cluster, useNow(60)]);
+  const { value, error } = useRead(() => listBackups(key, cluster), [key, cluster], [useNow(60)]);
   if (!value) return unread(error);
   const last = value.find((b) => !b.replaced && !b.damaged);
   if (!last) return <span class="soft">none</span>;

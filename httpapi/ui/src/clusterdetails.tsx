@@ -1,16 +1,15 @@
 import { useEffect } from "preact/hooks";
-import { read } from "./api";
+import { get, read } from "./api";
 import { Named, Why } from "./cells";
 import { asYaml } from "./code";
 import { Disk, clockText } from "./disks";
 import { whereOf } from "./eventfilter";
 import { EventTable } from "./events";
-import { useFollowed } from "./follow";
-import { events, readClustersSoon } from "./live";
+import { events, fresh, readClustersSoon } from "./live";
 import { unitsText } from "./map";
 import { byName } from "./names";
-import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, Until, lookOfUnit, messageOf } from "./parts";
-import { useRead } from "./read";
+import { Ago, Empty, Facts, Mark, Moment, Until, lookOfUnit, messageOf } from "./parts";
+import { Status, useRead } from "./read";
 import { deploymentHref, href, search } from "./route";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
@@ -77,7 +76,7 @@ const circuits: Record<string, string> = { open: "paused after failures", half_o
 export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   const h = c.health;
   // The page hears only of changes of health, so it must ask for the time of the latest probe.
-  const latest = useFollowed<Cluster["health"]>(clusterPath(c.name) + "/health", [h.status, useNow(10)]);
+  const latest = useRead(() => fresh<Cluster["health"]>(clusterPath(c.name) + "/health").then((answer) => answer.body), [c.name], [h.status, useNow(10)]);
   const seen = latest.value ?? (latest.error && h);
   const vitals = (latest.value ?? h).vitals;
   return (
@@ -115,11 +114,13 @@ const mostEvents = 30;
 /** The newest events of a cluster, and of the deployments there. */
 export function Timeline({ name }: { name: string }) {
   const newest = useStore(events).find((e) => whereOf(e).includes(name))?.sequence;
-  const { value, error, retry } = useRead(async () => (await read<PlatformEvent[]>(`/api/v1/events${search({ cluster: name, limit: String(mostEvents) })}`)).body.reverse(), [name, newest]);
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  const reading = useRead(async () => (await get<PlatformEvent[]>(`/api/v1/events${search({ cluster: name, limit: String(mostEvents) })}`)).reverse(), [name], [newest]);
+  const { value } = reading;
+  if (!value) return <Status of={reading} />;
   if (value.length === 0) return <Empty>This cluster has no events.</Empty>;
   return (
     <>
+      <Status of={reading} />
       <EventTable events={value} site={name} />
       <p class="more">
         <a href={href(["events"], { q: "cluster:" + name })}>All events of {name}</a>
@@ -139,11 +140,12 @@ const unitColumns = [
 
 /** The units in a cluster. The stream has none of them here, so the clock reads them again. */
 export function ClusterUnits({ name }: { name: string }) {
-  const { value, error, retry } = useRead(() => read<Unit[]>(clusterPath(name) + "/units"), [name, useNow(10)]);
+  const reading = useRead(() => read<Unit[]>(clusterPath(name) + "/units"), [name], [useNow(10)]);
+  const { value } = reading;
   return (
     <>
-      {error && <Failure error={error} retry={retry} />}
-      {!value ? !error && <Loading /> : value.body.length === 0 ? <Empty>No unit runs here.</Empty> : <Table label="Units" wraps keyOf={(u) => u.deployment_key + "/" + u.id} rows={[...value.body].sort((a, b) => byName(a.deployment_key, b.deployment_key))} columns={unitColumns} />}
+      <Status of={reading} />
+      {!value ? null : value.body.length === 0 ? <Empty>No unit runs here.</Empty> : <Table label="Units" wraps keyOf={(u) => u.deployment_key + "/" + u.id} rows={[...value.body].sort((a, b) => byName(a.deployment_key, b.deployment_key))} columns={unitColumns} />}
       {value?.next && (
         <p class="more soft">
           These are the first units. For all of them, run <code>oprc-pm describe cluster {name}</code>

@@ -1,23 +1,27 @@
-import { useMemo, useState } from "preact/hooks";
-import { Act, Dialog, Lack, preview, useDoing } from "./actions";
-import { type ApiError, deploymentPath, read, send } from "./api";
+import { useMemo } from "preact/hooks";
+import { Act, Lack, Opener, useDoing } from "./actions";
+import { type ApiError, deploymentPath, get, post } from "./api";
+import { Named, Names, Why } from "./cells";
+import { type ClassHere, ClassesHere, classesOf } from "./classeshere";
 import { ClusterFacts, ClusterUnits, Timeline, Window, agentText, clusterPath, hasWindow, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
-import { type ClassHere, ClassesHere, classesOf } from "./classeshere";
+import { Dialog } from "./confirm";
 import { stateOf, troubleOf } from "./disks";
 import { Edit, edit } from "./draft";
+import { Drain } from "./drain";
+import { says, splitTerm, termsOf } from "./filter";
 import { LabelDialog } from "./labels";
 import { clusters, connection, session } from "./live";
-import { Named, Names, Why } from "./cells";
+import { Recover } from "./losses";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
 import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, count, counted, lookOf } from "./parts";
-import { useRead } from "./read";
+import { Status, useRead } from "./read";
 import { Removal } from "./remove";
-import { clusterHref, deploymentHref, href, replace, route } from "./route";
+import { clusterHref, href, replace, route } from "./route";
 import { useSiteColumns } from "./sitecolumns";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
-import type { Cluster, DrainPlan, Unit } from "./types";
+import type { Cluster, Unit } from "./types";
 
 /** The value of ?map= for a map without groups; no label has this name. */
 const ungrouped = "-";
@@ -30,10 +34,8 @@ export function Clusters() {
   const filter = query.get("q") ?? "";
   const map = query.get("map") ?? "";
   const label = map === ungrouped ? "" : map;
-  const word = filter.trim().toLowerCase();
-  const shown = all
-    .filter((c) => [c.name, stateOf(c), ...labelsOf(c)].some((part) => part.toLowerCase().includes(word)))
-    .sort(byHealth);
+  const words = termsOf(filter).map((term) => splitTerm(term, ["cluster", "is"])[1]);
+  const shown = all.filter((c) => words.every((word) => fits(c, word))).sort(byHealth);
   return (
     <>
       <div class="title">
@@ -77,6 +79,12 @@ export function Clusters() {
   );
 }
 
+/** Whether a word is among those that the pages show for a cluster. "healthy" must not find the unhealthy ones. */
+function fits(c: Cluster, word: string): boolean {
+  const states = [stateOf(c), c.health.status, agentText(c), c.cordoned && "cordoned", c.draining && "draining", clusterWhy(c)];
+  return says(word, c.name, ...labelsOf(c)) || says(" " + word, " " + states.filter(Boolean).join(" "));
+}
+
 function ClusterTable({ rows }: { rows: Cluster[] }) {
   const ofShops = useSiteColumns();
   const columns = useMemo(() => [...clusterColumns.slice(0, 2), ...ofShops, ...clusterColumns.slice(2)], [ofShops]);
@@ -89,24 +97,26 @@ base_url: # write the URL of the cluster's CRM here, with its scheme and port
 
 /** Offers both ways to a new cluster. A join prints a token, so it stays on the command line. */
 export function Connect() {
-  const [open, setOpen] = useState(false);
+  const dialog = (close: () => void) => (
+    <Dialog
+      title="Connect a cluster"
+      command="oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -"
+      close={close}
+      buttons={() => (
+        <Act kind="clusters" look="main" onClick={() => edit(directExample)}>
+          Connect directly
+        </Act>
+      )}
+    >
+      <p>A cluster in the control plane's own Kubernetes can be connected directly, by the URL of its CRM.</p>
+      <p>For any other cluster, run the command below with its name and its CRM's namespace. It installs an agent there, which dials out and needs no open port.</p>
+    </Dialog>
+  );
   return (
     <div class="actions">
-      <Act kind="clusters" look="main" onClick={() => setOpen(true)}>
+      <Opener kind="clusters" look="main" dialog={dialog}>
         Connect a cluster
-      </Act>
-      {open && (
-        <Dialog
-          title="Connect a cluster"
-          command="oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -"
-          close={() => setOpen(false)}
-          ready
-          act={{ name: "Connect directly", kind: "clusters", run: async () => edit(directExample) }}
-        >
-          <p>A cluster in the control plane's own Kubernetes can be connected directly, by the URL of its CRM.</p>
-          <p>For any other cluster, run the command below with its name and its CRM's namespace. It installs an agent there, which dials out and needs no open port.</p>
-        </Dialog>
-      )}
+      </Opener>
     </div>
   );
 }
@@ -151,10 +161,10 @@ function Problems({ cluster, classes }: { cluster: Cluster; classes: ClassHere[]
   if (lines.length + troubled.length === 0) return null;
   return (
     <p class={"reason each " + (state === "Healthy" ? "busy" : lookOf(state).tone)}>
-      {troubled.slice(0, mostProblems).map(({ deployment_key: key, verdict }) => (
-        <span key={key}>
-          <strong>{key}</strong>: <Said text={verdict?.message ?? ""} />
-          {verdict?.next && <>. Run <code class="whole">{verdict.next}</code></>}
+      {troubled.slice(0, mostProblems).map((unit) => (
+        <span key={unit.deployment_key}>
+          <strong>{unit.deployment_key}</strong>: <Said text={unit.verdict?.message ?? ""} />
+          {unit.verdict?.next && <>. Run <code class="whole">{unit.verdict.next}</code></>} <Recover unit={unit} />
         </span>
       ))}
       {lines.map((line) => (
@@ -171,7 +181,8 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   const all = useStore(clusters);
   const { state } = useStore(connection);
   const cluster = all.find((c) => c.name === name);
-  const { value: units, error, retry } = useRead(async () => (await read<Unit[]>(clusterPath(name) + "/units")).body, [name, cluster?.units, cluster?.health.trouble?.why, useNow(10)]);
+  const reading = useRead(() => get<Unit[]>(clusterPath(name) + "/units"), [name], [cluster?.units, cluster?.health.trouble?.why, useNow(10)]);
+  const units = reading.value;
   if (!cluster) return state === "loading" ? <Loading /> : <Missing text={`There is no cluster ${name}`} list="clusters" />;
   const classes = classesOf(units?.filter((u) => u.cluster === name) ?? []);
   return (
@@ -187,12 +198,11 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
       {tab === "" && (
         <>
           <h2>Classes here</h2>
-          {error && <Failure error={error} retry={retry} />}
-          {!units ? (
-            !error && <Loading />
-          ) : classes.length === 0 ? (
+          <Status of={reading} />
+          {!units ? null : classes.length === 0 ? (
             <Empty>
-              Nothing is placed here. To change that, name this cluster in a deployment's <code>target_envs</code>.
+              Nothing is placed here. To change that,{" "}
+              {cluster.draining ? "choose Stop draining" : cluster.cordoned ? "choose Uncordon" : <>name this cluster in a deployment's <code>target_envs</code></>}.
             </Empty>
           ) : (
             <ClassesHere name={name} classes={classes} isOffline={cluster.health.status === "Unhealthy"} />
@@ -218,14 +228,9 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
 /** Takes a cluster out of service. Only actions that move or delete units ask for confirmation. */
 function ClusterActions({ cluster }: { cluster: Cluster }) {
   const { busy, error, run } = useDoing();
-  const [draining, setDraining] = useState(false);
-  const [labeling, setLabeling] = useState(false);
   const path = clusterPath(cluster.name);
   const held = cluster.cordoned || cluster.draining;
-  const drainInstead = (click: MouseEvent): void => {
-    (click.target as Element).closest("dialog")?.close();
-    setDraining(true);
-  };
+  const drain = (close: () => void) => <Drain name={cluster.name} close={close} />;
   const inUse = (refusal: ApiError) => {
     // A drain does not change target_envs. Only the refusal says which deployments name the cluster there.
     const naming = refusal.reason === "NamedAsTarget" ? refusal.subjects : [];
@@ -242,9 +247,9 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
           <>
             <p>{cluster.draining ? "The cluster is being drained." : `Drain the cluster to move its ${naming.length > 0 ? "other " : ""}deployments elsewhere.`} Delete it when it is empty.</p>
             <p>
-              <Act kind="clusters" look={naming.length === 0 ? "main" : undefined} onClick={drainInstead}>
+              <Opener kind="clusters" look={naming.length === 0 ? "main" : undefined} dialog={drain}>
                 {cluster.draining ? "See what is left…" : "Drain first…"}
-              </Act>
+              </Opener>
             </p>
           </>
         )}
@@ -256,80 +261,20 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
     <div class="actions">
       <Lack kind="clusters" />
       {cluster.managed_by !== "config" && (
-        <Act kind="clusters" onClick={() => setLabeling(true)}>
+        <Opener kind="clusters" dialog={(close) => <LabelDialog cluster={cluster} close={close} />}>
           Labels…
-        </Act>
+        </Opener>
       )}
-      <Act kind="clusters" look={held ? "main" : undefined} busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
+      <Act kind="clusters" look={held ? "main" : undefined} busy={busy} onClick={() => void run(() => post(path + (held ? "/uncordon" : "/cordon")))}>
         {cluster.draining ? "Stop draining" : held ? "Uncordon" : "Cordon"}
       </Act>
       {!cluster.draining && (
-        <Act kind="clusters" onClick={() => setDraining(true)}>
+        <Opener kind="clusters" dialog={drain}>
           Drain…
-        </Act>
+        </Opener>
       )}
       <Removal kind="clusters" name={cluster.name} path={path} command={"oprc-pm delete cluster " + cluster.name} next={href(["clusters"])} inUse={inUse} />
       {error && <Failure error={error} />}
-      {labeling && <LabelDialog cluster={cluster} close={() => setLabeling(false)} />}
-      {draining && <Drain name={cluster.name} path={path} close={() => setDraining(false)} />}
     </div>
   );
-}
-
-/** Cordons, uncordons or drains. It needs no version, since it changes no other field. */
-async function act(path: string, action: string): Promise<void> {
-  await send(`${path}/${action}`, { method: "POST" });
-}
-
-const mostMoves = 12;
-
-/** Shows where everything would go, and sends it there. */
-function Drain({ name, path, close }: { name: string; path: string; close: () => void }) {
-  const { value, error, retry } = useRead(() => preview<DrainPlan>("POST", path + "/drain"), [name]);
-  const stay = value?.moves.filter((m) => m.stays) ?? [];
-  const go = value?.moves.filter((m) => !m.stays) ?? [];
-  return (
-    <Dialog title={"Drain " + name} command={"oprc-pm drain " + name} close={close} ready={value !== null} act={{ name: "Drain " + name, kind: "clusters", run: () => act(path, "drain") }}>
-      {error && <Failure error={error} retry={retry} />}
-      {!value && !error && <Loading />}
-      {value && (
-        <>
-          <p>{value.moves.length === 0 ? "Nothing runs there. Nothing new will be placed there either." : summaryOf(go)}</p>
-          {stay.length > 0 && (
-            <>
-              <p class="warn">{counted(stay.length, "deployment")} can't leave:</p>
-              <ul>
-                {stay.slice(0, mostMoves).map((m) => (
-                  <li key={m.deployment}>
-                    <a href={deploymentHref(m.deployment)}>{m.deployment}</a>: {m.stays}
-                    <p>
-                      <Edit kind="deployment" name={m.deployment} path={deploymentPath(m.deployment)} main={false} named />
-                    </p>
-                  </li>
-                ))}
-                {stay.length > mostMoves && <li>and {count(stay.length - mostMoves)} more</li>}
-              </ul>
-              <p>
-                A deployment that can't leave keeps running here. If no other cluster fits, connect one that does, or make the deployment need fewer clusters: for example, remove {name} from its{" "}
-                <code>target_envs</code>.
-              </p>
-            </>
-          )}
-          {value.omitted > 0 && <p class="note">This preview leaves out {counted(value.omitted, "more deployment")}.</p>}
-        </>
-      )}
-    </Dialog>
-  );
-}
-
-/** 38 deployments move: 20 to core-1, 18 to edge-2. */
-function summaryOf(moves: DrainPlan["moves"]): string {
-  if (moves.length === 0) return "Nothing can move yet. The cluster takes no new units, and its deployments leave as soon as they can.";
-  const targets = new Map<string, number>();
-  for (const target of moves.flatMap((m) => m.to)) targets.set(target, (targets.get(target) ?? 0) + 1);
-  const named = [...targets].sort((a, b) => b[1] - a[1]);
-  const where = named.slice(0, 6).map(([target, n]) => `${count(n)} to ${target}`);
-  if (named.length > 6) where.push(`others to ${counted(named.length - 6, "more cluster")}`);
-  const words = `${counted(moves.length, "deployment")} ${moves.length === 1 ? "moves" : "move"}`;
-  return where.length ? `${words}: ${where.join(", ")}.` : `${words} away. No other cluster needs a new unit.`;
 }

@@ -1,7 +1,7 @@
 import { send } from "./api";
 import type { shorten } from "./diff";
-import { Failure, Loading, counted } from "./parts";
-import { useRead } from "./read";
+import { counted } from "./parts";
+import { Status, useRead } from "./read";
 
 /** A line of YAML: its indent with any dashes, a key with its colon, and the rest. */
 const yamlLine = /^(\s*(?:- )*)([\w./"-]+:(?= |$))?(.*)$/s;
@@ -30,9 +30,13 @@ export const readYaml = async (path: string): Promise<string> => (await send(pat
 
 /** The YAML tab of a page. It reads again when version changes. */
 export function YamlTab({ name, get, version }: { name: string; get: () => Promise<string>; version: unknown }) {
-  const { value, error, retry } = useRead(get, [name, version]);
-  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  return <Yaml text={value} label={"YAML of " + name} />;
+  const reading = useRead(get, [name], [version]);
+  return (
+    <>
+      <Status of={reading} />
+      {reading.value !== null && <Yaml text={reading.value} label={"YAML of " + name} />}
+    </>
+  );
 }
 
 /** Writes a JSON object as YAML, for documents that the API has only as JSON. A list stays on one line. */

@@ -1,41 +1,43 @@
-import { words } from "./api";
+import { deploymentPath, packagePath, unless } from "./api";
 import { Comparison, readYaml } from "./code";
 import { compare, shorten } from "./diff";
-import { type Origin, origin } from "./draft";
-import type { Applied } from "./types";
+import { type Origin, idOf, origins } from "./draft";
+import { listed } from "./parts";
+import type { Applied, AppliedThing } from "./types";
 
-// The ETag of a dry run guards the time from the preview to Apply. This file guards the time from
-// Edit to the preview.
+// The tag of a dry run guards the time from the preview to Apply. This file guards the time before the preview: since
+// Edit, or since the user's last Apply.
 
-/** A change that somebody made to the origin of the draft. */
+/** A change that somebody made to a document after the user last saw it. */
 export interface Conflict {
   from: Origin;
-  /** The YAML that is stored now, or "" if the document was deleted. */
-  yaml: string;
+  now: Origin;
+  isDeleted: boolean;
 }
 
-/** Reads the origin of the draft again, if a text writes to it. Call it after the dry run, so that the two guards leave no gap. */
-export async function conflictOf(applied: Applied): Promise<Conflict | null> {
-  const from = origin.value;
-  if (!from || !applied.things.some((t) => t.kind === from.kind && t.name === from.name && t.outcome !== "unchanged")) return null;
-  const yaml = await readYaml(from.path).catch((failure: unknown) => (words(failure).status === 404 ? "" : Promise.reject(failure)));
-  return yaml === from.yaml ? null : { from, yaml };
+async function conflictOf({ kind, name, outcome, generation = 0 }: AppliedThing): Promise<Conflict[]> {
+  const from = origins.value[idOf({ kind, name })];
+  if (!from || outcome === "unchanged") return [];
+  const isDeleted = outcome === "created";
+  const now: Origin = { kind, name };
+  if (from.yaml === undefined) now.generation = isDeleted ? 0 : generation - 1;
+  else now.yaml = await readYaml(kind === "package" ? packagePath(name) : deploymentPath(name)).catch(unless(404, ""));
+  return now.yaml === from.yaml && now.generation === from.generation ? [] : [{ from, now, isDeleted }];
 }
 
-/** Takes what is stored as seen by the user. */
-export function accept({ from, yaml }: Conflict): void {
-  if (origin.value === from) origin.set({ ...from, yaml });
-}
+/** Finds the conflicts of a text. Call it after the dry run, so that the two guards leave no gap. */
+export const conflictsOf = async (applied: Applied): Promise<Conflict[]> => (await Promise.all(applied.things.map(conflictOf))).flat();
 
-/** Shows the other change. The text can't be applied until the user goes on. */
-export function Conflicting({ conflict: { from, yaml }, goOn }: { conflict: Conflict; goOn: () => void }) {
+/** Shows the other changes. The text can't be applied until the user goes on. */
+export function Conflicting({ conflicts, goOn }: { conflicts: Conflict[]; goOn: () => void }) {
+  const areDeleted = conflicts.every((c) => c.isDeleted);
   return (
     <div class="failure" role="alert">
       <h2>
-        Somebody {yaml ? "changed" : "deleted"} {from.name} after you began to edit it
+        Somebody {areDeleted ? "deleted" : "changed"} {listed(conflicts.map((c) => c.from.name))} after you {conflicts[0]!.from.yaml === undefined ? "applied" : "began to edit"} it
       </h2>
-      <p>{yaml ? "To keep their change, copy it into your text. Otherwise your text undoes it." : "Your text creates it again."}</p>
-      {yaml && <Comparison label="Their change" lines={shorten(compare(from.yaml, yaml))} />}
+      <p>{areDeleted ? "Your text creates it again." : "To keep their change, copy it into your text. Otherwise your text undoes it."}</p>
+      {conflicts.map(({ from, now }) => now.yaml && <Comparison label="Their change" lines={shorten(compare(from.yaml!, now.yaml))} />)}
       <button type="button" onClick={goOn}>
         Continue with my text
       </button>

@@ -1,12 +1,14 @@
-import { useEffect, useState } from "preact/hooks";
-import { Act, Dialog, Lack } from "./actions";
-import { ApiError, send } from "./api";
+import { useEffect } from "preact/hooks";
+import { Lack, Opener } from "./actions";
+import { get, post } from "./api";
 import { Backups } from "./backups";
 import { Why } from "./cells";
+import { Confirm, type Preview } from "./confirm";
 import { EventTable } from "./events";
 import { controlPlane, events, pollSoon, session } from "./live";
 import { byName } from "./names";
-import { Empty, Failure, Loading, Mark, Said, count, counted, lookOf, span } from "./parts";
+import { Empty, Mark, Said, count, counted, lookOf, span } from "./parts";
+import { Status } from "./read";
 import { useStore } from "./store";
 import { Table } from "./table";
 import { LastHour } from "./trends";
@@ -29,7 +31,8 @@ export function ControlPlanePage() {
   return (
     <>
       <h1>Control plane</h1>
-      {!plane ? <Loading /> : plane instanceof ApiError ? <Failure error={plane} retry={pollSoon} /> : <Servers plane={plane} />}
+      <Status of={plane} />
+      {plane.value && <Servers plane={plane.value} />}
       {told.length > 0 && (
         <>
           <h2>Latest warnings</h2>
@@ -50,16 +53,15 @@ export function serversText(plane: ControlPlane): string {
 }
 
 function Servers({ plane }: { plane: ControlPlane }) {
-  const [wanted, setWanted] = useState<Server | null>(null);
   const leader = plane.servers.find((s) => s.role === "leader");
-  // Over a shared etcd there is nobody to choose.
+  // Over a shared etcd no node votes, so there is nobody to choose.
   const movable = (s: Server): boolean => leader !== undefined && s !== leader && s.voter && s.healthy;
   return (
     <>
       <p class={"reason " + (!plane.healthy ? "bad" : plane.failure_tolerance > 0 ? "good" : "busy")}>
         <span>{serversText(plane)}</span> <Lack kind="nodes" />
       </p>
-      {[...(plane.problems ?? []), ...(plane.warnings ?? [])].map((text) => (
+      {plane.warnings?.map((text) => (
         <p class="note" key={text}>
           <Said text={text} />
         </p>
@@ -91,14 +93,13 @@ function Servers({ plane }: { plane: ControlPlane }) {
             has: movable,
             cell: (s) =>
               movable(s) && (
-                <Act kind="nodes" onClick={() => setWanted(s)} about={s.name || s.id}>
+                <Opener kind="nodes" about={s.name || s.id} dialog={(close) => <Transfer id={s.id} name={s.name || s.id} close={close} />}>
                   Make leader…
-                </Act>
+                </Opener>
               ),
           },
         ]}
       />
-      {wanted && leader && <Transfer from={leader} to={wanted} close={() => setWanted(null)} />}
     </>
   );
 }
@@ -116,19 +117,27 @@ function contactText(s: Server): string {
   return s.last_contact_ms < 0 ? "never" : s.last_contact_ms < 1000 ? `${s.last_contact_ms} ms` : span(s.last_contact_ms);
 }
 
-function Transfer({ from, to, close }: { from: Server; to: Server; close: () => void }) {
-  const name = to.name || to.id;
-  const act = async (): Promise<void> => {
-    await send("/api/v1/cluster/transfer-leader", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ to: to.id }) });
-    pollSoon();
-  };
+/** The leader and the server with an id, as they are now. The server refuses if another node leads by the time of the click. */
+async function previewTransfer(id: string): Promise<Preview<{ from: Server | undefined; to: Server | undefined }>> {
+  const { servers } = await get<ControlPlane>("/api/v1/cluster/health");
+  const [from, to] = [servers.find((s) => s.role === "leader"), servers.find((s) => s.id === id)];
+  return { shown: { from, to }, confirm: () => post("/api/v1/cluster/transfer-leader", { to: id, from: from?.id }) };
+}
+
+function Transfer({ id, name, close }: { id: string; name: string; close: () => void }) {
+  const title = `Make ${name} the leader`;
   return (
-    <Dialog title={`Make ${name} the leader`} command={"oprc-pm cluster transfer-leader " + name} close={close} ready act={{ name: `Make ${name} the leader`, kind: "nodes", run: act }}>
-      <p>
-        {name} takes over from {from.name || from.id}
-        {to.lag > 0 ? `, once it has the ${counted(to.lag, "change")} that it lacks` : ""}. Writes wait until then, mostly for less than a second. Nothing that
-        runs in a cluster is touched.
-      </p>
-    </Dialog>
+    <Confirm title={title} command={"oprc-pm cluster transfer-leader " + name} kind="nodes" close={close} preview={() => previewTransfer(id)} action={({ from, to }) => (from && to && from !== to ? { name: title } : null)} done={pollSoon}>
+      {({ from, to }) =>
+        !from || !to || from === to ? (
+          <p class="note">{!from ? "No node leads now." : to ? `${name} leads already.` : `${name} has left the control plane.`}</p>
+        ) : (
+          <p>
+            {name} takes over from {from.name || from.id}
+            {to.lag > 0 ? `, once it has the ${counted(to.lag, "change")} that it lacks` : ""}. Writes wait until then, mostly for less than a second. Nothing that runs in a cluster is touched.
+          </p>
+        )
+      }
+    </Confirm>
   );
 }

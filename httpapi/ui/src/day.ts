@@ -1,10 +1,10 @@
 import { useEffect, useMemo } from "preact/hooks";
-import { type ApiError, deploymentPath } from "./api";
+import { deploymentPath, unless } from "./api";
 import { whereOf } from "./eventfilter";
 import { releaseOf } from "./group";
 import { connection, events, fresh } from "./live";
 import { grouped } from "./names";
-import { useCalm, useRead } from "./read";
+import { type Loaded, useCalm, useRead } from "./read";
 import { useNow, useStore } from "./store";
 import type { Deployment, PlatformEvent, Summary } from "./types";
 
@@ -25,17 +25,11 @@ async function readDay(): Promise<PlatformEvent[]> {
   return answers.flatMap((answer) => answer.body);
 }
 
-export interface Day {
-  /** The oldest comes first. It is null until the events are read. */
-  events: PlatformEvent[] | null;
-  error: ApiError | null;
-  retry: () => void;
-}
-
-/** The events of the last 24 hours. The stream adds the newest ones, but holds too few for a whole day. */
-export function useDay(): Day {
+/** The events of the last 24 hours, the oldest first. The stream adds the newest ones, but holds too few for a whole day. */
+export function useDay(): Loaded<PlatformEvent[]> {
   const now = useNow(60);
-  const { value, error, retry } = useRead(readDay, [now]);
+  const reading = useRead(readDay, [], [now]);
+  const { value, error, retry } = reading;
   const { state } = useStore(connection);
   useEffect(() => void (state === "live" && error && retry()), [state]);
   const news = useStore(events);
@@ -44,7 +38,7 @@ export function useDay(): Day {
     const all = [...new Map([...value, ...news].map((e) => [e.sequence, e])).values()].sort((a, b) => a.sequence - b.sequence);
     return all.filter((e) => Date.parse(e.at) > now - dayMillis);
   }, [value, news, now]);
-  return { events: found, error, retry };
+  return { ...reading, value: found };
 }
 
 const mostReleases = 12;
@@ -55,8 +49,8 @@ export function useUnfinished(worst: Summary[]): Deployment[] {
   const firsts = [...grouped(unfinished, releaseOf).values()].slice(0, mostReleases).map((members) => members[0]!);
   const version = useCalm(firsts.map((d) => `${d.key} ${d.resource_version}`).join(), 2000);
   // A deployment may have been deleted meanwhile.
-  const read = async () => (await Promise.allSettled(firsts.map((d) => fresh<Deployment>(deploymentPath(d.key))))).flatMap((r) => (r.status === "fulfilled" ? r.value.body : []));
-  return useRead(read, [version]).value ?? [];
+  const read = (d: Summary) => fresh<Deployment>(deploymentPath(d.key)).then((answer) => [answer.body], unless(404, []));
+  return useRead(async () => (await Promise.all(firsts.map(read))).flat(), [], [version]).value ?? [];
 }
 
 /** Gives each cluster of an event its own copy. */

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Act, Lack, change, useDoing } from "./actions";
-import { ApiError, deploymentPath, read, words } from "./api";
-import { Named, Ways, Why } from "./cells";
+import { Act, Lack, Opener, Scope, useDoing } from "./actions";
+import { ApiError, deploymentPath, get, read, send, words } from "./api";
+import { Named, Why } from "./cells";
 import { YamlTab, readYaml } from "./code";
 import { DeploymentFacts } from "./deploymentfacts";
 import { Edit } from "./draft";
@@ -12,16 +12,20 @@ import { Revisions, RollBack } from "./history";
 import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
-import { byName } from "./names";
-import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, isSaid, lookOf, lookOfDeployment, lookOfUnit, messageOf, commandInText } from "./parts";
-import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
-import { useRead } from "./read";
-import { Removal } from "./remove";
-import { Publications } from "./publications";
 import { LostObjects } from "./losses";
-import { ObjectBackups, RunningRestores } from "./restores";
+import { byName } from "./names";
+import { ObjectBackups } from "./objectbackups";
+import { Objects } from "./objects";
+import { Ago, Empty, Failure, Lasting, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, commandInText, counted, isSaid, lookOf, lookOfDeployment, lookOfUnit, messageOf } from "./parts";
+import { Ways } from "./plan";
+import { ShipFix } from "./promote";
+import { Publications } from "./publications";
+import { Status, useRead } from "./read";
+import { Removal } from "./remove";
+import { RunningRestores } from "./restores";
 import { asksForApproval } from "./rollout";
+import { clusterHref, deploymentHref, href, packageHref, search } from "./route";
+import { useSite } from "./site";
 import { Sites } from "./sites";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
@@ -58,31 +62,18 @@ const tabs = [
 ] as const;
 
 export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
-  const [details, setDetails] = useState<Details | null>(null);
-  const [error, setError] = useState<ApiError | null>(null);
   const [version, setVersion] = useState(0);
-  const changed = () => setVersion((n) => n + 1);
-  useEffect(() => watchDeployment(name, changed), [name]);
-  useEffect(() => {
-    let current = true;
-    readDetails(name).then(
-      (found) => {
-        if (!current) return;
-        setDetails(found);
-        setError(null);
-      },
-      (failure: unknown) => current && setError(words(failure)),
-    );
-    return () => void (current = false);
-  }, [name, version]);
-
-  if (!details && error?.status === 404) return <Missing text={error.message} list="deployments" />;
-  if (!details) return error ? <Failure error={error} retry={changed} /> : <Loading />;
+  useEffect(() => watchDeployment(name, () => setVersion((n) => n + 1)), [name]);
+  const reading = useRead(() => readDetails(name), [name], [version]);
+  const cluster = useSite();
+  const { value: details, error } = reading;
+  if (error?.status === 404) return <Missing text={details ? `deployment "${name}" was deleted` : error.message} list="deployments" />;
+  if (!details) return <Status of={reading} />;
   const { document, summary, units } = details;
   const homes = [...new Set(units.map((u) => u.cluster))];
   const group = groupOf(document);
   return (
-    <>
+    <Scope value={document}>
       <div class="title">
         <Title kind="Deployment" name={name} />
         <Mark look={lookOfDeployment(summary)} />
@@ -90,10 +81,10 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
         <a href={packageHref(document.package_name)}>
           {document.package_name}.{document.class_key}
         </a>
-        <Actions name={name} document={document} leads={tab !== "invoke" && tab !== "objects"} />
+        {!document.deletion_requested_at && <Actions name={name} document={document} leads={tab !== "invoke" && tab !== "objects"} />}
       </div>
       <Announcer word={lookOfDeployment(summary).word} name={name} />
-      {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
+      <Status of={reading} />
       {group && (
         <p class="soft">
           Released as one with group {group.name}: <Members group={group} open={name} />. A pause, an approval or a rollback acts on all members.
@@ -102,18 +93,21 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       <Reasons document={document} summary={summary} units={units} />
       {(!!summary.sites?.held || document.conditions?.some((c) => c.reason === "ObjectsAtStake")) && <WaysOn name={name} version={version} />}
       {!!summary.pinned_to && !document.rollout?.withdrawn && (
-        <p class="note">
-          Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to {document.rollout?.pinned_class && "the class and "}the functions in its package until {group ? "the files of all members are" : "its own file is"} applied again.
-        </p>
+        <div class="progress more">
+          <span class="note">
+            Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to {document.rollout?.pinned_class && "the class and "}the functions in its package until you ship the fix.
+          </span>
+          <ShipFix summary={summary} />
+        </div>
       )}
       {document.rollout_status?.phase === "RolledBack" && (
         <p class="note">{document.rollout_status.return ? "A rollback to the good revision follows." : "There is no good revision to go back to."}</p>
       )}
       {isPaused(document) && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}
-      <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => deploymentHref(name, id)} />
+      <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => deploymentHref(name, id) + search({ cluster })} />
       {tab === "" && <Now document={document} said={summary.why ?? ""} units={units} version={version} />}
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
-      {tab === "history" && <Revisions name={name} document={document} />}
+      {tab === "history" && <Revisions document={document} />}
       {tab === "events" && <DeploymentEvents name={name} version={version} />}
       {tab === "logs" && <Logs name={name} clusters={homes} />}
       {tab === "objects" && <Objects document={document} clusters={homes} />}
@@ -126,12 +120,26 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       )}
       {tab === "yaml" && <YamlTab name={name} get={() => readYaml(deploymentPath(name))} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
-    </>
+    </Scope>
   );
 }
 
 /** The pause of any member holds its group. */
 const isPaused = ({ rollout, rollout_status }: Deployment): boolean => !!rollout?.paused || (!!rollout?.group && rollout_status?.cause === "Paused");
+
+/** Pauses or resumes the deployment as it is shown. A change of its status doesn't count, so that only costs another attempt. */
+async function changeAsShown(shown: Deployment, action: string): Promise<void> {
+  for (let version = shown.resource_version, attempt = 1; ; attempt++) {
+    try {
+      return void (await send(deploymentPath(shown.key, action), { method: "POST", headers: { "If-Match": `"${version}"` } }));
+    } catch (error) {
+      if (words(error).status !== 412 || attempt === 10) throw error;
+      const now = await get<Deployment>(deploymentPath(shown.key));
+      if (now.generation !== shown.generation) throw new ApiError("Somebody changed this in the meantime, so your change was not made. The page shows the current state.", 412);
+      version = now.resource_version;
+    }
+  }
+}
 
 /**
  * The buttons of a deployment. Pause and resume need no confirmation, since each undoes the other.
@@ -139,14 +147,13 @@ const isPaused = ({ rollout, rollout_status }: Deployment): boolean => !!rollout
  */
 function Actions({ name, document, leads }: { name: string; document: Deployment; leads: boolean }) {
   const { busy, error, run } = useDoing();
-  const [returning, setReturning] = useState(false);
   const paused = isPaused(document);
   const grouped = !!document.rollout?.group;
   const failed = document.rollout_status?.phase === "Failed" || document.rollout_status?.reason === "ClustersLost";
   const canReturn = (document.rollout_status?.revision ?? 0) > 1;
   const offersReturn = failed && canReturn && !paused;
   const differs = document.rollout_status?.reason === "ClustersDiffer";
-  const act = (action: string) => () => void run(() => change(deploymentPath(name), action, document));
+  const act = (action: string) => () => void run(() => changeAsShown(document, action));
   return (
     <div class="actions">
       <Lack kind="deployments" />
@@ -161,13 +168,12 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
         {`${paused ? "Resume" : "Pause"} ${grouped ? "group" : "rollout"}`}
       </Act>
       {canReturn && (
-        <Act kind="deployments" look={leads && offersReturn ? "main" : undefined} onClick={() => setReturning(true)}>
+        <Opener kind="deployments" look={leads && offersReturn ? "main" : undefined} dialog={(close) => <RollBack document={document} revision={0} close={close} />}>
           {grouped ? "Roll back group…" : "Roll back…"}
-        </Act>
+        </Opener>
       )}
-      <Removal kind="deployments" name={name} path={deploymentPath(name)} shown={document} command={"oprc-pm delete deployment " + name} next="" />
+      <Removal kind="deployments" name={name} path={deploymentPath(name)} command={"oprc-pm delete deployment " + name} next="" />
       {error && <Failure error={error} />}
-      {returning && <RollBack name={name} document={document} revision={0} close={() => setReturning(false)} />}
     </div>
   );
 }
@@ -213,10 +219,11 @@ function Reasons({ document, summary, units }: { document: Deployment; summary: 
   );
 }
 
+const usePlan = (name: string, version: number) => useRead(() => get<Plan>(deploymentPath(name, "plan")), [name], [version]);
+
 /** What can be done about a change that waits for objects. */
 function WaysOn({ name, version }: { name: string; version: number }) {
-  const { value: plan } = useRead(async () => (await read<Plan>(deploymentPath(name, "plan"))).body, [name, version]);
-  return <Ways of={plan?.ways} />;
+  return <Ways of={usePlan(name, version).value?.ways} />;
 }
 
 /** A full stop after a command would be pasted with it. */
@@ -371,14 +378,15 @@ interface Place {
 const firstPlaces = 50;
 
 function Placement({ name, document, version }: { name: string; document: Deployment; version: number }) {
-  const { value: plan, error, retry } = useRead(async () => (await read<Plan>(deploymentPath(name, "plan"))).body, [name, version]);
+  const reading = usePlan(name, version);
+  const plan = reading.value;
   const [all, setAll] = useState(false);
-  if (!plan) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  if (!plan) return <Status of={reading} />;
   const places = placesOf(plan, document);
   const shown = all ? places : places.slice(0, firstPlaces);
   return (
     <>
-      {error && <Failure error={error} retry={retry} />}
+      <Status of={reading} />
       {[plan.message, plan.shortfall].filter(Boolean).map((text) => (
         <p class="note" key={text}>
           {text}
@@ -446,12 +454,14 @@ function placesOf(plan: Plan, document: Deployment): Place[] {
 }
 
 function DeploymentEvents({ name, version }: { name: string; version: number }) {
-  const { value, error, retry } = useRead(async () => (await read<PlatformEvent[]>(deploymentPath(name, "events?limit=500"))).body.reverse(), [name, version]);
-  const cluster = useStore(route).query.get("cluster");
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  const reading = useRead(async () => (await get<PlatformEvent[]>(deploymentPath(name, "events?limit=500"))).reverse(), [name], [version]);
+  const cluster = useSite();
+  const { value } = reading;
+  if (!value) return <Status of={reading} />;
   const shown = value.filter((e) => !cluster || whereOf(e).length === 0 || whereOf(e).includes(cluster));
   return (
     <>
+      <Status of={reading} />
       {shown.length < value.length && (
         <p class="soft">
           Events of clusters other than {cluster} are hidden. <a href={deploymentHref(name, "events")}>Show all</a>

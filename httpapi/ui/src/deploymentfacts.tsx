@@ -1,4 +1,4 @@
-import { read } from "./api";
+import { get, packagePath } from "./api";
 import { powerCut } from "./disks";
 import { readMethods } from "./invoke";
 import { Facts, count } from "./parts";
@@ -15,7 +15,7 @@ function rangeText(least?: number | null, most?: number | null): string {
 /** The functions of a deployment with their settings: its own, or else those that its class binds. */
 async function readScales(d: Deployment): Promise<[string, Scale | null | undefined][]> {
   if (d.functions?.length) return d.functions.map((f) => [f.function_key, f.provision_config]);
-  const { classes, functions } = (await read<Package>("/api/v1/packages/" + encodeURIComponent(d.package_name))).body;
+  const { classes, functions } = await get<Package>(packagePath(d.package_name));
   const bound = classes?.find((c) => c.key === d.class_key)?.function_bindings?.map((b) => b.function_key);
   return (functions ?? []).filter((f) => bound?.includes(f.key)).map((f) => [f.key, f.provision_config]);
 }
@@ -31,9 +31,9 @@ async function readReplicas(d: Deployment): Promise<string> {
 /** How large a deployment is, and where to call it. */
 export function DeploymentFacts({ document, units }: { document: Deployment; units: Unit[] }) {
   // After a failure a fact is left out. The Invoke tab and the package's page show the reason.
-  const versions = [document.key, document.generation, document.rollout_status?.revision];
-  const methods = useRead(() => readMethods(document.key), versions).value;
-  const replicas = useRead(() => readReplicas(document), versions).value;
+  const versions = [document.generation, document.rollout_status?.revision];
+  const methods = useRead(() => readMethods(document.key), [document.key], versions).value;
+  const replicas = useRead(() => readReplicas(document), [document.key], versions).value;
   const first = methods?.find((m) => !m.waits);
   const running = units.filter((u) => u.phase === "RUNNING").length;
   return (

@@ -1,14 +1,15 @@
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { ApiError, read, words } from "./api";
+import { useMemo, useRef } from "preact/hooks";
+import { get } from "./api";
 import { Named, Why } from "./cells";
 import { New } from "./draft";
-import { inOrder, matcher, questionOf, stateIn, states, withState } from "./filter";
+import { inOrder, matcher, questionOf, stateIn, states, withState, worstFirst } from "./filter";
 import { connection, deployments, mostDeployments } from "./live";
-import { Ago, Empty, Failure, Loading, Mark, count, lookOfDeployment, stateLooks } from "./parts";
+import { Ago, Empty, Loading, Mark, count, lookOfDeployment, stateLooks } from "./parts";
+import { type Loaded, Status, useCalm, useRead } from "./read";
 import { deploymentHref, filterHref, replace, route } from "./route";
+import { sitesText } from "./sites";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
-import { sitesText } from "./sites";
 import { Table } from "./table";
 import type { Summary } from "./types";
 
@@ -19,13 +20,13 @@ export function Deployments() {
   const held = useRef(false);
   const order = useRef<string[]>([]);
   const asked = useAnswer(more ? questionOf(filter) : "");
-  const all = useMemo(() => asked.found && inOrder(asked.found), [asked.found]) ?? worst;
+  const all = useMemo(() => asked.value && inOrder(asked.value), [asked.value]) ?? worst;
   if (state === "loading" && byKey.size === 0) return <Loading />;
 
   const fits = matcher(withState(filter, ""));
   const found = all.filter(fits);
   const chosen = stateIn(filter);
-  const rows = arrange(chosen ? found.filter(matcher("is:" + chosen)) : found, held.current ? order.current : []);
+  const rows = arrange(chosen ? found.filter(matcher(filter)) : found, held.current ? order.current : []);
   order.current = rows.map((d) => d.key);
   const hold = (now: boolean) => () => void (held.current = now);
   return (
@@ -58,12 +59,12 @@ export function Deployments() {
           })}
         </nav>
       </div>
-      {more && !asked.found && (
+      {more && !asked.value && (
         <p class="note" role="status">
           There are more than {count(mostDeployments)} deployments, and these are the first by name. A filter searches all of them.
         </p>
       )}
-      {asked.error && <Failure error={asked.error} />}
+      {asked.error && <Status of={asked} />}
       {rows.length === 0 ? (
         <Empty>
           {byKey.size === 0 ? (
@@ -84,23 +85,16 @@ export function Deployments() {
 }
 
 /** What the server finds for a question; nothing for "". */
-export function useAnswer(question: string): { found?: Summary[]; error?: ApiError } {
-  const [answer, setAnswer] = useState<{ found?: Summary[]; error?: ApiError }>({});
-  useEffect(() => {
-    if (!question) return setAnswer({});
-    const asking = new AbortController();
-    const timer = setTimeout(() => {
-      read<Summary[]>(`/api/v1/deployments?view=summary&limit=${mostDeployments}&${question}`, asking.signal).then(
-        ({ body }) => setAnswer({ found: body.map(summaryOf) }),
-        (error: unknown) => asking.signal.aborted || setAnswer({ error: words(error) }),
-      );
-    }, 250);
-    return () => {
-      clearTimeout(timer);
-      asking.abort();
-    };
-  }, [question]);
-  return answer;
+function useAnswer(question: string): Loaded<Summary[] | undefined> {
+  const calm = useCalm(question, 250);
+  return useRead(async () => (calm ? (await get<Summary[]>(`/api/v1/deployments?view=summary&limit=${mostDeployments}&${calm}`)).map(summaryOf) : undefined), [calm]);
+}
+
+/** The deployments of a package, the worst first. */
+export function useDeploymentsOf(name: string): Summary[] {
+  const known = useStore(deployments);
+  const asked = useAnswer(known.more ? new URLSearchParams({ package_name: name }).toString() : "");
+  return (asked.value ?? known.worst).filter((d) => d.package_name === name).sort(worstFirst);
 }
 
 /** While somebody points at the table the rows that are there stay in their places. */
@@ -118,6 +112,7 @@ const columns = [
   { title: "State", kind: "state", cell: (d: Summary) => <Mark look={lookOfDeployment(d)} /> },
   { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || pinnedText(d) || `${d.package_name}.${d.class_key} in ${placesText(d)}`} /> },
   { title: "Class", kind: "class wide", cell: (d: Summary) => <span title={`${d.package_name}.${d.class_key}`}>{`${d.package_name}.${d.class_key}`}</span> },
+  { title: "Version", kind: "number wide", has: (d: Summary) => d.package_version, cell: (d: Summary) => d.package_version ?? "latest" },
   { title: "Group", kind: "number wide extra", has: (d: Summary) => d.group, cell: (d: Summary) => d.group ?? "" },
   { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d)}</span> },
   { title: "Revision", kind: "number wide", cell: (d: Summary) => d.revision || "" },

@@ -4,10 +4,25 @@ export interface Line {
   text: string;
 }
 
-/** Compares two texts line by line, by their longest common part. */
+const signed = (sign: Line["sign"], texts: string[]): Line[] => texts.map((text) => ({ sign, text }));
+
+/** The table of commonPart has at most this many cells. A larger change is shown as a replacement. */
+const mostCells = 25_000_000;
+
+/** Compares two texts line by line. */
 export function compare(before: string, after: string): Line[] {
-  const a = before.split("\n");
-  const b = after.split("\n");
+  const [a, b] = [before.split("\n"), after.split("\n")];
+  const most = Math.min(a.length, b.length);
+  let [head, tail] = [0, 0];
+  while (head < most && a[head] === b[head]) head++;
+  while (head + tail < most && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  const [was, is] = [a.slice(head, a.length - tail), b.slice(head, b.length - tail)];
+  const middle = was.length * is.length > mostCells ? signed("−", was).concat(signed("+", is)) : commonPart(was, is);
+  return signed(" ", a.slice(0, head)).concat(middle, signed(" ", a.slice(a.length - tail)));
+}
+
+/** Compares lines by their longest common subsequence. */
+function commonPart(a: string[], b: string[]): Line[] {
   // common[i][j] is how many lines the rests of both from i and j on have in common.
   const common = Array.from({ length: a.length + 1 }, () => new Uint32Array(b.length + 1));
   for (let i = a.length - 1; i >= 0; i--)

@@ -1,36 +1,53 @@
 import { Act, useDoing } from "./actions";
 import { readYaml } from "./code";
+import { keep, kept } from "./kept";
+import { session } from "./live";
 import { Failure } from "./parts";
 import { href } from "./route";
 import { Store, useStore } from "./store";
 
 // The text of the Apply page, and the buttons on other pages that fill it.
 
-/** The draft, which survives visits to other pages. */
+/** The draft, which survives a reload and visits to other pages. */
 export const draft = new Store("");
 
-/** The stored document from which Edit made a draft. */
+/** A stored document as the user last saw it: by its YAML after Edit, or by its generation after Apply. */
 export interface Origin {
-  kind: "package" | "deployment";
+  kind: string;
   name: string;
-  path: string;
-  /** Its YAML as the user last saw it. */
-  yaml: string;
+  yaml?: string;
+  generation?: number;
 }
 
-/** The origin of the draft, if it has one. */
-export const origin = new Store<Origin | null>(null);
+/** The origins by KIND/NAME. They outlast a draft, because the next file may be about the same documents. */
+export const origins = new Store<Record<string, Origin>>({});
+
+export const idOf = ({ kind, name }: Origin): string => `${kind}/${name}`;
+
+export const noteOrigins = (seen: Origin[]): void => origins.set({ ...origins.value, ...Object.fromEntries(seen.map((origin) => [idOf(origin), origin])) });
 
 /** The drafts that buttons replaced. The Apply page offers them, so that no typed text is lost. */
-export const replaced = new Store<{ text: string; from: Origin | null }[]>([]);
+const replaced = new Store<{ text: string; from: Origin[] }[]>([]);
 
 /** The last text that needs no rescue, because a button made it or it was applied. */
 export const safe = new Store("");
 
+// A reload restores all these, but only for the user who typed them.
+const draftKey = "oprc-pm.draft";
+const parts = [draft, origins, replaced, safe] as Store<unknown>[];
+session.follow(() => {
+  const { principal } = session.value!;
+  const [owner, ...values] = JSON.parse(kept(draftKey) || "[]") as unknown[];
+  if (owner === principal && !draft.value) values.forEach((value, i) => parts[i]?.set(value));
+  const save = (): void => keep(draftKey, JSON.stringify([principal, ...parts.map((part) => part.value)]));
+  for (const part of parts) part.follow(save);
+  save();
+});
+
 /** Opens the Apply page with a text. */
-export function edit(text: string, from: Origin | null = null): void {
-  if (draft.value.trim() && draft.value !== safe.value) replaced.set([{ text: draft.value, from: origin.value }, ...replaced.value]);
-  origin.set(from);
+export function edit(text: string, from: Origin[] = []): void {
+  if (draft.value.trim() && draft.value !== safe.value) replaced.set([{ text: draft.value, from: Object.values(origins.value) }, ...replaced.value]);
+  noteOrigins(from);
   safe.set(text);
   draft.set(text);
   location.hash = href(["apply"]);
@@ -100,16 +117,16 @@ export function New({ kind }: { kind: keyof typeof examples }) {
 }
 
 /** Opens the YAML of a package or deployment on the Apply page. */
-export function Edit({ main, named, ...edited }: Omit<Origin, "yaml"> & { main: boolean; named?: boolean }) {
+export function Edit({ kind, name, path, main, named }: { kind: "package" | "deployment"; name: string; path: string; main: boolean; named?: boolean }) {
   const { busy, error, run } = useDoing();
   const open = async (): Promise<void> => {
-    const yaml = await readYaml(edited.path);
-    edit(yaml, { ...edited, yaml });
+    const yaml = await readYaml(path);
+    edit(yaml, [{ kind, name, yaml }]);
   };
   return (
     <>
-      <Act kind={`${edited.kind}s`} look={main ? "main" : undefined} busy={busy} onClick={() => void run(open)}>
-        Edit{named && " " + edited.name}
+      <Act kind={`${kind}s`} look={main ? "main" : undefined} busy={busy} onClick={() => void run(open)}>
+        Edit{named && " " + name}
       </Act>
       {error && <Failure error={error} />}
     </>

@@ -1,4 +1,4 @@
-import { termsOf } from "./filter";
+import { says, splitTerm, termsOf } from "./filter";
 import type { PlatformEvent } from "./types";
 
 // A filter of events is what people type: a text, and what they are about, as cluster:edge-1.
@@ -12,57 +12,48 @@ export const subjects = [
   ["node", "Servers"],
 ] as const;
 
+const keys = ["by", ...subjects.map(([kind]) => kind)];
+
 export interface EventFilter {
   /** None: all. */
   types: string[];
-  kind: string;
-  name: string;
-  /** Who led to it. */
-  by: string;
-  text: string;
+  /** Each has a key or none, and a value. A subject without a value stands for all of its kind. */
+  terms: [key: string, value: string][];
 }
 
-const subjectIn = (term: string): string => subjects.find(([kind]) => term.startsWith(kind + ":"))?.[0] ?? "";
+export const eventFilter = (typed: string, types: string): EventFilter => ({ types: types.split(",").filter(Boolean), terms: termsOf(typed).map((term) => splitTerm(term, keys)) });
 
-export function eventFilter(typed: string, types: string): EventFilter {
-  const filter: EventFilter = { types: types.split(",").filter(Boolean), kind: "", name: "", by: "", text: "" };
-  const words: string[] = [];
-  for (const term of termsOf(typed)) {
-    const kind = subjectIn(term);
-    if (term.startsWith("by:")) filter.by = term.slice(3);
-    else if (!kind) words.push(term);
-    else [filter.kind, filter.name] = [kind, term.slice(kind.length + 1)];
-  }
-  filter.text = words.join(" ");
-  return filter;
-}
+const isSubject = (key: string): boolean => key !== "" && key !== "by";
+
+/** The kind of subject that a filter names first, or "". */
+export const subjectIn = (f: EventFilter): string => f.terms.find(([key]) => isSubject(key))?.[0] ?? "";
 
 /** What was typed, about another kind of things, or for "" about any. */
 export function withSubject(typed: string, kind: string): string {
-  const rest = termsOf(typed).filter((term) => !subjectIn(term));
+  const rest = termsOf(typed).filter((term) => !isSubject(splitTerm(term, keys)[0]));
   return [...(kind ? [kind + ":"] : []), ...rest].join(" ");
 }
-
-/** A filter that names a cluster asks for its whole timeline. */
-const siteOf = (f: EventFilter): string => (f.kind === "cluster" ? f.name : "");
 
 /** The clusters in which an event happened, as model.Event.Where finds them. */
 export const whereOf = (e: PlatformEvent): string[] => e.clusters ?? (e.cluster ? [e.cluster] : e.kind === "cluster" ? [e.name] : []);
 
-/** The filter as the server takes it. */
-export function eventQuery(f: EventFilter): string {
-  const subject = siteOf(f) ? { cluster: f.name } : { kind: f.kind, name: f.name };
-  const given = { type: f.types.join(","), ...subject, by: f.by, text: f.text };
-  return new URLSearchParams(Object.entries(given).filter(([, value]) => value !== "")).toString();
+/** A term that names a cluster asks for its whole timeline, with the events of the deployments there. */
+const isTimeline = ([key, value]: [string, string]): boolean => key === "cluster" && value !== "";
+
+/** What the server can do of a filter. It searches for one text, so it gets the longest. fitsFilter does the rest. */
+export function eventQuery({ types, terms }: EventFilter): string {
+  const texts = terms.map(([, value]) => value).filter((value) => !eventTypes.some((type) => says(value, type)));
+  const given = { type: types.join(","), kind: terms.find((term) => isSubject(term[0]) && !isTimeline(term))?.[0], text: texts.sort((a, b) => b.length - a.length)[0] };
+  return new URLSearchParams(Object.entries(given).filter((pair): pair is [string, string] => !!pair[1])).toString();
 }
 
-/** Tells of an event that just came whether the server would list it. */
-export function fitsFilter(e: PlatformEvent, f: EventFilter): boolean {
-  const says = (text: string, ...parts: (string | undefined)[]): boolean => parts.some((part) => (part ?? "").toLowerCase().includes(text.toLowerCase()));
-  return (
-    (f.types.length === 0 || f.types.includes(e.type)) &&
-    (siteOf(f) ? whereOf(e).includes(f.name) : (!f.kind || e.kind === f.kind) && (!f.name || e.name === f.name)) &&
-    says(f.by, e.by, e.by_name) &&
-    says(f.text, e.name, e.message, e.reason, e.by, e.by_name, ...whereOf(e))
-  );
+/** Tells whether an event fits all terms of a filter. */
+export function fitsFilter(e: PlatformEvent, { types, terms }: EventFilter): boolean {
+  const fits = (term: [string, string]): boolean => {
+    const [key, value] = term;
+    if (isTimeline(term)) return whereOf(e).some((cluster) => cluster.toLowerCase() === value);
+    if (isSubject(key)) return e.kind === key && (!value || e.name.toLowerCase() === value);
+    return !value || says(value, e.by, e.by_name) || (!key && says(value, e.name, e.message, e.reason, e.type, ...whereOf(e)));
+  };
+  return (types.length === 0 || types.includes(e.type)) && terms.every(fits);
 }

@@ -1,9 +1,10 @@
-import { useEffect, useState } from "preact/hooks";
-import { ApiError, words } from "./api";
-import { eventFilter, eventQuery, eventTypes, fitsFilter, subjects, withSubject } from "./eventfilter";
+import { useState } from "preact/hooks";
+import { useDoing } from "./actions";
+import { type EventFilter, eventFilter, eventQuery, eventTypes, fitsFilter, subjectIn, subjects, withSubject } from "./eventfilter";
 import { EventTable } from "./events";
 import { events, fresh } from "./live";
-import { Empty, Failure, Loading, count } from "./parts";
+import { Empty, Failure, count } from "./parts";
+import { Status, useCalm, useRead } from "./read";
 import { href, replace, route } from "./route";
 import { useStore } from "./store";
 import type { PlatformEvent } from "./types";
@@ -18,7 +19,7 @@ export function Events() {
   const typed = query.get("q") ?? "";
   const types = query.get("type") ?? "";
   const filter = eventFilter(typed, types);
-  const log = useLog(eventQuery(filter));
+  const log = useLog(filter);
   const latest = useStore(events);
   const newest = log.shown?.[0]?.sequence ?? 0;
   const news = log.shown ? latest.filter((e) => e.sequence > newest && fitsFilter(e, filter)).length : 0;
@@ -46,7 +47,7 @@ export function Events() {
         </div>
         <nav class="choices titled" aria-label="About">
           {([["", "All"], ...subjects] as const).map(([kind, title]) => (
-            <a key={kind} href={address({ q: withSubject(typed, kind) })} aria-current={filter.kind === kind ? "true" : undefined}>
+            <a key={kind} href={address({ q: withSubject(typed, kind) })} aria-current={subjectIn(filter) === kind ? "true" : undefined}>
               {title}
             </a>
           ))}
@@ -54,23 +55,22 @@ export function Events() {
       </div>
       {news > 0 && (
         <p class="more" role="status">
-          <button type="button" onClick={log.again}>
+          <button type="button" onClick={log.reading.retry}>
             {count(news)} new
           </button>
         </p>
       )}
-      {log.error && <Failure error={log.error} retry={log.again} />}
-      {!log.shown ? (
-        !log.error && <Loading />
-      ) : log.shown.length === 0 ? (
+      <Status of={log.reading} />
+      {!log.shown ? null : log.shown.length === 0 ? (
         <Empty>{typed || types ? "No stored event matches this filter." : "Nothing has happened yet."}</Empty>
       ) : (
         <EventTable events={log.shown} />
       )}
+      {log.error && <Failure error={log.error} />}
       {log.shown && log.shown.length > 0 && (
         <p class="more">
           {log.more ? (
-            <button type="button" disabled={log.busy} onClick={log.older}>
+            <button type="button" onClick={log.older}>
               Older
             </button>
           ) : (
@@ -82,62 +82,31 @@ export function Events() {
   );
 }
 
-interface Log {
-  shown: PlatformEvent[] | null;
-  /** There are older ones. */
-  more: boolean;
-  busy: boolean;
-  error: ApiError | null;
-  again: () => void;
-  older: () => void;
+/** Some events, the newest first. before is the sequence number at which older ones go on, or 0 if there are none. */
+interface Portion {
+  shown: PlatformEvent[];
+  before: number;
 }
 
-/** The events that a question selects, as far back as was asked for. */
-function useLog(question: string): Log {
-  const [read, setRead] = useState<{ question: string; shown: PlatformEvent[]; more: boolean } | null>(null);
-  const [error, setError] = useState<ApiError | null>(null);
-  const [busy, setBusy] = useState(false);
-  const [attempt, setAttempt] = useState(0);
+/** Reads on until a portion of events fits the filter. */
+async function readPortion(filter: EventFilter, { shown, before }: Portion): Promise<Portion> {
+  const [found, question] = [[...shown], eventQuery(filter)];
+  do {
+    const { body } = await fresh<PlatformEvent[]>(`/api/v1/events?limit=${portion}${before ? "&before=" + before : ""}${question && "&" + question}`);
+    before = body.length === portion ? body[0]!.sequence : 0;
+    found.push(...body.reverse().filter((e) => fitsFilter(e, filter)));
+  } while (before && found.length < shown.length + portion);
+  return { shown: found, before };
+}
 
-  const portionBefore = async (before: PlatformEvent[]): Promise<{ question: string; shown: PlatformEvent[]; more: boolean }> => {
-    const oldest = before[before.length - 1];
-    const part = await fresh<PlatformEvent[]>(`/api/v1/events?limit=${portion}${oldest ? "&before=" + oldest.sequence : ""}${question && "&" + question}`);
-    const found = part.body.reverse();
-    return { question, shown: [...before, ...found], more: found.length === portion };
-  };
-
-  useEffect(() => {
-    let current = true;
-    const timer = setTimeout(
-      () =>
-        portionBefore([]).then(
-          (found) => {
-            if (!current) return;
-            setRead(found);
-            setError(null);
-          },
-          (failure: unknown) => current && setError(words(failure)),
-        ),
-      read ? typingMillis : 0,
-    );
-    return () => {
-      current = false;
-      clearTimeout(timer);
-    };
-  }, [question, attempt]);
-
-  const older = async (): Promise<void> => {
-    if (!read || read.question !== question) return;
-    setBusy(true);
-    try {
-      const found = await portionBefore(read.shown);
-      // Another question may have been answered meanwhile.
-      setRead((now) => (now === read ? found : now));
-      setError(null);
-    } catch (failure) {
-      setError(words(failure));
-    }
-    setBusy(false);
-  };
-  return { shown: read?.shown ?? null, more: read?.more ?? false, busy, error, again: () => setAttempt((n) => n + 1), older: () => void older() };
+/** The events that a filter selects, as far back as was asked for. */
+function useLog(filter: EventFilter) {
+  const question = useCalm(JSON.stringify(filter), typingMillis);
+  const reading = useRead(() => readPortion(filter, { shown: [], before: 0 }), [], [question]);
+  const [longer, setLonger] = useState<{ from: Portion; all: Portion } | null>(null);
+  const { busy, error, run } = useDoing();
+  const from = reading.value;
+  const all = longer?.from === from ? longer.all : from;
+  const older = () => busy || void run(async () => setLonger({ from: from!, all: await readPortion(filter, all!) }));
+  return { reading, shown: all?.shown, more: !!all?.before, error, older };
 }

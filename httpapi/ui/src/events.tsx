@@ -28,7 +28,7 @@ function subjectOf(e: PlatformEvent): string {
 /** Keeps one of the events that all members of a group have. */
 const distinct = (events: PlatformEvent[]): PlatformEvent[] => [...grouped(events, (e) => (e.group ? [e.group, e.at, e.reason, e.message].join() : String(e.sequence))).values()].map((same) => same[0]!);
 
-/** The message of an event. A narrow screen has no column for the type, so a warning or an alarm stands before it. */
+/** The message of an event. A narrow screen has no columns for the type and the cluster, so they stand before it. */
 function What({ event: e }: { event: PlatformEvent }) {
   return (
     <>
@@ -37,6 +37,7 @@ function What({ event: e }: { event: PlatformEvent }) {
           <Mark look={lookOf(e.type)} />{" "}
         </span>
       )}
+      {clusterOf(e) && <span class="narrow">{clusterOf(e)}: </span>}
       <Said text={e.message || e.reason} />
     </>
   );
@@ -47,7 +48,7 @@ export function EventTable({ events, about = true, site }: { events: PlatformEve
   return (
     <Table
       label="Events"
-      wraps
+      wraps="always"
       keyOf={(e) => String(e.sequence)}
       rows={distinct(events)}
       columns={[

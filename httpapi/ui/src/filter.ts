@@ -1,45 +1,53 @@
 import { byName } from "./names";
+import { lookOfDeployment } from "./parts";
 import type { State, Summary } from "./types";
 
-// A filter is what people type: words of the name, and is:, package:, class: and cluster:.
+// A filter is what people type: words, and terms with a key such as cluster:edge-1. All of them must fit, in any case.
 
 export const states: State[] = ["down", "degraded", "unconfirmed", "moving", "running"];
 
-const keys = ["is", "package", "class", "cluster"];
-
-/** Splits a filter into its words. */
+/** Splits a filter into its terms. */
 export const termsOf = (filter: string): string[] => filter.split(/\s+/).filter(Boolean);
+
+/** Splits a term into one of the keys, or "", and its value. Both are in lower case. */
+export function splitTerm(term: string, keys: readonly string[]): [key: string, value: string] {
+  const lower = term.toLowerCase();
+  const key = keys.find((k) => lower.startsWith(k + ":")) ?? "";
+  return [key, key ? lower.slice(key.length + 1) : lower];
+}
+
+/** Whether one of the texts contains a word, which is in lower case. */
+export const says = (word: string, ...texts: (string | false | undefined)[]): boolean => texts.some((text) => !!text && text.toLowerCase().includes(word));
+
+const keys = ["is", "package", "class", "cluster", "deployment"];
 
 /** The filter with another is:, or without one for "". */
 export function withState(filter: string, state: string): string {
-  const rest = termsOf(filter).filter((term) => !term.startsWith("is:"));
+  const rest = termsOf(filter).filter((term) => splitTerm(term, keys)[0] !== "is");
   return [...rest, ...(state ? ["is:" + state] : [])].join(" ");
 }
 
-export function stateIn(filter: string): string {
-  return termsOf(filter).find((term) => term.startsWith("is:"))?.slice(3) ?? "";
-}
+export const stateIn = (filter: string): string => termsOf(filter).map((term) => splitTerm(term, keys)).find(([key]) => key === "is")?.[1] ?? "";
 
-/** Tells whether a deployment fits a filter. Words in capital letters mean the same. */
+/** A shorter word is only looked for in names, because it would be in the state of nearly every row. */
+const leastStateLetters = 4;
+
+/** Tells whether a deployment fits a filter. */
 export function matcher(filter: string): (d: Summary) => boolean {
   const tests = termsOf(filter).map((term): ((d: Summary) => boolean) => {
-    const colon = term.indexOf(":");
-    const key = term.slice(0, colon);
-    const wanted = term.slice(colon + 1).toLowerCase();
-    if (colon < 1 || !keys.includes(key)) {
-      const word = term.toLowerCase();
-      return (d) => d.key.toLowerCase().includes(word);
-    }
+    const [key, wanted] = splitTerm(term, keys);
     if (wanted === "") return () => true; // still being typed
     switch (key) {
       case "is":
-        return (d) => d.state.startsWith(wanted);
+        return (d) => d.state.startsWith(wanted) || says(" " + wanted, " " + lookOfDeployment(d).word);
       case "package":
         return (d) => d.package_name.toLowerCase() === wanted;
       case "class":
         return (d) => d.class_key.toLowerCase() === wanted;
-      default:
+      case "cluster":
         return (d) => d.clusters.some((cluster) => cluster.toLowerCase() === wanted);
+      default:
+        return key || wanted.length < leastStateLetters ? (d) => says(wanted, d.key) : (d) => says(wanted, d.key, d.state, lookOfDeployment(d).word, d.why);
     }
   });
   return (d) => tests.every((test) => test(d));
@@ -78,14 +86,14 @@ export function reorder(list: Summary[], byKey: Map<string, Summary>, changed: I
   return ordered.concat(fresh.slice(next));
 }
 
-const parameters: Record<string, string> = { package: "package_name", class: "class_key", cluster: "cluster" };
+const parameters: Record<string, string> = { package: "package_name", class: "class_key", cluster: "cluster", deployment: "name_pattern" };
 
 /** The part of a filter that the server can answer, as a query; "": there is none. */
 export function questionOf(filter: string): string {
   const query = new URLSearchParams();
   for (const term of termsOf(filter)) {
     const colon = term.indexOf(":");
-    const parameter = parameters[term.slice(0, colon)];
+    const parameter = parameters[splitTerm(term, keys)[0]];
     if (parameter && colon < term.length - 1) query.set(parameter, term.slice(colon + 1));
     else if (colon < 0) query.set("name_pattern", term);
   }

@@ -1,11 +1,11 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { read } from "./api";
 import { stateOf } from "./disks";
 import { clusters, deployments } from "./live";
 import { byName } from "./names";
-import { Mark, lookOf, lookOfDeployment, type Look } from "./parts";
+import { readPackages } from "./packages";
+import { type Look, Mark, lookOf, lookOfDeployment } from "./parts";
+import { useRead } from "./read";
 import { clusterHref, deploymentHref, packageHref } from "./route";
-import type { Package } from "./types";
 
 interface Hit {
   kind: string;
@@ -35,20 +35,11 @@ export function Finder({ close }: { close: () => void }) {
   const box = useRef<HTMLDialogElement>(null);
   const [text, setText] = useState("");
   const [chosen, setChosen] = useState(0);
-  const [packages, setPackages] = useState<Package[]>([]);
   const word = text.trim().toLowerCase();
   useLayoutEffect(() => box.current?.showModal(), []);
-  useEffect(() => {
-    setChosen(0);
-    if (!word) return setPackages([]);
-    const asking = new AbortController();
-    const query = new URLSearchParams({ name_pattern: text.trim(), limit: "100" });
-    read<Package[]>("/api/v1/packages?" + query, asking.signal).then(
-      ({ body }) => setPackages(body),
-      () => {}, // the others are there all the same
-    );
-    return () => asking.abort();
-  }, [word]);
+  useEffect(() => setChosen(0), [word]);
+  // After a failure, the other kinds are there all the same.
+  const packages = useRead(async () => (word ? (await readPackages({ search: word })).list : []), [], [word]).value ?? [];
   const hits: Hit[] = !word
     ? []
     : [
@@ -70,19 +61,24 @@ export function Finder({ close }: { close: () => void }) {
   };
   return (
     <dialog ref={box} class="finder" onClose={close} aria-label="Search">
-      <input
-        type="text"
-        role="combobox"
-        aria-label="Search by name"
-        aria-expanded={hits.length > 0}
-        aria-controls="hits"
-        aria-activedescendant={hits.length > 0 ? `hit-${chosen}` : undefined}
-        placeholder="Deployment, cluster or package"
-        autofocus
-        value={text}
-        onInput={(e) => setText(e.currentTarget.value)}
-        onKeyDown={onKeyDown}
-      />
+      <div class="buttons">
+        <input
+          type="text"
+          role="combobox"
+          aria-label="Search by name"
+          aria-expanded={hits.length > 0}
+          aria-controls="hits"
+          aria-activedescendant={hits.length > 0 ? `hit-${chosen}` : undefined}
+          placeholder="Deployment, cluster or package"
+          autofocus
+          value={text}
+          onInput={(e) => setText(e.currentTarget.value)}
+          onKeyDown={onKeyDown}
+        />
+        <button type="button" onClick={() => box.current?.close()}>
+          Close
+        </button>
+      </div>
       <div id="hits" role="listbox" aria-label="Found">
         {hits.map((hit, i) => (
           <div key={hit.href} id={`hit-${i}`} role="option" aria-selected={i === chosen} onClick={() => go(hit)} onPointerMove={() => setChosen(i)}>

@@ -1,17 +1,20 @@
 import { useState } from "preact/hooks";
-import { Act, Dialog, change, preview } from "./actions";
-import { Refused, isMistake, useAllowed } from "./allow";
-import { deploymentPath, read, send } from "./api";
-import { Next, Waits, deedText } from "./cells";
+import { Opener } from "./actions";
+import { deploymentPath, get, send } from "./api";
+import { Next } from "./cells";
 import { Patch } from "./code";
+import { Confirm, dryRun } from "./confirm";
 import { groupOf, subjectOf } from "./group";
+import { deployments } from "./live";
 import { byName } from "./names";
-import { Ago, Empty, Failure, Loading, Mark, Moment, Said, Sender, counted } from "./parts";
-import { useRead } from "./read";
+import { Ago, Empty, Mark, Moment, Said, Sender, listed } from "./parts";
+import { Units } from "./plan";
+import { Status, useRead } from "./read";
 import { deploymentHref } from "./route";
+import { useStore } from "./store";
 import type { Deployment, Group, Plan, Revision } from "./types";
 
-export const readRevisions = async (key: string): Promise<Revision[]> => (await read<Revision[]>(deploymentPath(key, "revisions"))).body;
+export const readRevisions = (key: string): Promise<Revision[]> => get(deploymentPath(key, "revisions"));
 
 const readDiff = async (key: string, from: number, to: number): Promise<string> => (await send(deploymentPath(key, "revisions", String(from), "diff") + "?to=" + to)).text();
 
@@ -22,21 +25,22 @@ export function Differences({ name, group, from, to }: { name: string; group: Gr
 }
 
 function Difference({ name, from, to }: { name: string; from: number; to: number }) {
-  const { value, error, retry } = useRead(() => readDiff(name, from, to), [name, from, to]);
-  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  if (!value) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
-  return <Patch label={`From revision ${from} to ${to}`} text={value} />;
+  const reading = useRead(() => readDiff(name, from, to), [name, from, to]);
+  if (reading.value === null) return <Status of={reading} />;
+  if (!reading.value) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
+  return <Patch label={`From revision ${from} to ${to}`} text={reading.value} />;
 }
 
 /** A revision of a group may lack a member. */
 function MemberDifference({ name, from, to }: { name: string; from: number; to: number }) {
-  const { value, error, retry } = useRead(async () => {
+  const reading = useRead(async () => {
     const revisions = await readRevisions(name);
     const [had, has] = [from, to].map((number) => revisions.some((r) => r.revision === number && !r.withdrawn));
     if (had && has) return { patch: await readDiff(name, from, to), word: "does not change" };
     return { patch: "", word: has ? "is added" : had ? "is withdrawn" : "is in neither revision" };
   }, [name, from, to]);
-  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  const { value } = reading;
+  if (!value) return <Status of={reading} />;
   if (!value.patch) return <p class="soft">{`${name} ${value.word}.`}</p>;
   return (
     <>
@@ -47,16 +51,18 @@ function MemberDifference({ name, from, to }: { name: string; from: number; to: 
 }
 
 /** Every revision that is kept, the newest first, with what it changed and the way back to it. */
-export function Revisions({ name, document }: { name: string; document: Deployment }) {
+export function Revisions({ document }: { document: Deployment }) {
+  const name = document.key;
+  const behind = document.rollout_status?.behind;
   const present = document.rollout_status?.revision ?? 0;
-  const { value, error, retry } = useRead(async () => (await readRevisions(name)).reverse(), [name, document.resource_version]);
+  const reading = useRead(async () => (await readRevisions(name)).reverse(), [name], [document.resource_version]);
+  const { value } = reading;
   const [open, setOpen] = useState(0);
-  const [wanted, setWanted] = useState(0);
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  if (!value) return <Status of={reading} />;
   if (value.length === 0) return <Empty>This deployment has no revision yet.</Empty>;
   return (
     <>
-      {error && <Failure error={error} retry={retry} />}
+      <Status of={reading} />
       <ol class="revisions card" aria-label="Revisions">
         {value.map((r, i) => {
           const before = value[i + 1];
@@ -79,7 +85,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                     {r.good_since && !r.provisional ? (
                       <>
                         {" "}
-                        reached all its clusters <Ago at={r.good_since} /> ago
+                        passed <Ago at={r.good_since} /> ago{r.revision === present && behind && `, but has not reached ${listed(behind)}`}
                       </>
                     ) : (
                       " never ran everywhere"
@@ -103,9 +109,9 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                     </button>
                   )}
                   {r.revision !== present && (
-                    <Act kind="deployments" onClick={() => setWanted(r.revision)}>
+                    <Opener kind="deployments" dialog={(close) => <RollBack document={document} revision={r.revision} close={close} />}>
                       {r.group && document.rollout?.group ? "Roll back group…" : "Roll back…"}
-                    </Act>
+                    </Opener>
                   )}
                 </span>
               </div>
@@ -114,7 +120,6 @@ export function Revisions({ name, document }: { name: string; document: Deployme
           );
         })}
       </ol>
-      {wanted > 0 && <RollBack name={name} document={document} revision={wanted} close={() => setWanted(0)} />}
     </>
   );
 }
@@ -125,78 +130,49 @@ function whatChanged(r: Revision): string {
 }
 
 /** Shows what a return would do, and makes it. Revision 0 leaves the choice to the server. */
-export function RollBack({ name, document, revision, close }: { name: string; document: Deployment; revision: number; close: () => void }) {
-  const wish = revision ? { revision } : {};
-  const allowed = useAllowed();
-  const path = allowed.on(deploymentPath(name, "rollback"));
-  const { value, error, retry } = useRead(() => preview<Plan>("POST", path, wish), [path, revision]);
-  const to = value?.revision ?? revision;
-  const present = document.rollout_status?.revision ?? 0;
+export function RollBack({ document, revision, close }: { document: Deployment; revision: number; close: () => void }) {
+  const { key } = document;
   const group = groupOf(document);
-  const plans = value ? [value, ...(value.others ?? [])].sort((a, b) => byName(a.id, b.id)) : [];
+  const present = useStore(deployments).byKey.get(key)?.revision ?? document.rollout_status?.revision ?? 0;
+  const targetOf = (plan: Plan | undefined): number => plan?.revision ?? revision;
   return (
-    <Dialog
-      title={`Roll back ${subjectOf(name, group)} to ${to ? `revision ${to}` : "an earlier revision"}`}
-      command={`oprc-pm rollout undo ${name}${to ? ` --to-revision=${to}` : ""}`}
+    <Confirm<Plan>
+      title={(plan) => `Roll back ${subjectOf(key, group)} to ${targetOf(plan) ? `revision ${targetOf(plan)}` : "an earlier revision"}`}
+      command={(plan) => `oprc-pm rollout undo ${key}${targetOf(plan) ? ` --to-revision=${targetOf(plan)}` : ""}`}
+      kind="deployments"
       close={close}
-      ready={value !== null}
-      act={{ name: `Roll back ${group ? "all members " : ""}to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), allowed.on("rollback"), document, { revision: to }) }}
+      preview={(allowed) => dryRun("POST", allowed.on(deploymentPath(key, "rollback")), revision ? { revision } : {})}
+      action={(plan) => ({ name: `Roll back ${group ? "all members " : ""}to revision ${targetOf(plan)}` })}
+      refusal={() =>
+        !revision && (
+          <p>
+            <a href={deploymentHref(key, "history")} onClick={close}>
+              Choose a revision in the history
+            </a>
+          </p>
+        )
+      }
     >
-      {error && isMistake(error) && <Refused error={error} allowed={allowed} />}
-      {error && !isMistake(error) && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
-      {error?.status === 409 && !revision && (
-        <p>
-          <a href={deploymentHref(name, "history")} onClick={close}>
-            Choose a revision in the history
-          </a>
-        </p>
-      )}
-      {!value && !error && <Loading />}
-      {value && (
+      {(plan) => (
         <>
-          {plans.map((plan) => (
-            <div key={plan.id}>
-              {group && <h3>{plan.id}</h3>}
-              <Consequences plan={plan} />
+          {[plan, ...(plan.others ?? [])].sort((a, b) => byName(a.id, b.id)).map((one) => (
+            <div key={one.id}>
+              {group && <h3>{one.id}</h3>}
+              <Units plan={one} />
             </div>
           ))}
-          {value.notice && <p class="note">{value.notice}</p>}
-          {value.restores && <p class="note">The deployment keeps today's sites, and the overrides of those that were added since.</p>}
-          {(group || (!value.waits && !value.message)) && (
+          {plan.notice && <p class="note">{plan.notice}</p>}
+          {plan.restores && <p class="note">The deployment keeps today's sites, and the overrides of those that were added since.</p>}
+          {(group || (!plan.waits && !plan.message)) && (
             <p class="reason warn">
               <span>
-                After this, changes to the class and the functions in package <strong>{document.package_name}</strong> do not reach{" "}
-                {group ? "any member until you apply the files of all members" : "this deployment until you apply the deployment's own file"} again.
+                After this, changes to the class and the functions in package <strong>{document.package_name}</strong> do not reach {group ? "any member" : "this deployment"} until you ship the fix.
               </span>
             </p>
           )}
-          {present > 0 && present !== to && <Differences name={name} group={group} from={present} to={to} />}
+          {present > 0 && present !== targetOf(plan) && <Differences name={key} group={group} from={present} to={targetOf(plan)} />}
         </>
       )}
-    </Dialog>
-  );
-}
-
-const mostDeeds = 8;
-
-/** The planned changes to units. */
-function Consequences({ plan }: { plan: Plan }) {
-  const changes = (plan.changes ?? []).filter((c) => c.action !== "keep");
-  return (
-    <>
-      {plan.message && <p class="note">{plan.message}</p>}
-      {plan.shortfall && <p class="note">{plan.shortfall}</p>}
-      <Waits plan={plan} />
-      {changes.length === 0 ? (
-        !plan.message && <p>No unit changes.</p>
-      ) : (
-        <ul>
-          {changes.slice(0, mostDeeds).map((c) => (
-            <li key={c.cluster + c.unit}>{deedText(c)}</li>
-          ))}
-          {changes.length > mostDeeds && <li>and {counted(changes.length - mostDeeds, "more change")}</li>}
-        </ul>
-      )}
-    </>
+    </Confirm>
   );
 }

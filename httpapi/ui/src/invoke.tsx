@@ -1,9 +1,10 @@
 import { useRef, useState } from "preact/hooks";
 import { Act, Lack, useDoing } from "./actions";
 import { ApiError, callStatus, deploymentPath, read, send, words } from "./api";
-import { Empty, Failure, Loading, Mark, bytes } from "./parts";
-import { useRead } from "./read";
+import { Empty, Failure, Mark, bytes } from "./parts";
+import { Status, useRead } from "./read";
 import { route } from "./route";
+import { SiteChoice, useSite } from "./site";
 import type { Deployment } from "./types";
 
 export interface Method {
@@ -73,22 +74,24 @@ function gatewayAddress(method: Method, { object = "ID", partition = "0" }: Targ
 /** Calls a method of a deployment that runs in clusters. With only, it calls that one object. called follows every call, because a failed one may have changed the object too. */
 export function Invoke({ document, clusters, only, called }: { document: Deployment; clusters: string[]; only?: Target; called?: () => void }) {
   const { key } = document;
-  const { value, error: unread, retry } = useRead(() => readMethods(key), [key, document.resource_version]);
-  const [form, setForm] = useState({ method: route.value.query.get("method") ?? "", object: "", cluster: "", partition: "", data: "" });
+  const reading = useRead(() => readMethods(key), [key], [document.resource_version]);
+  const { value } = reading;
+  const site = useSite();
+  const [form, setForm] = useState({ method: route.value.query.get("method") ?? "", object: "", partition: "", data: "" });
   const [result, setResult] = useState<Result | null>(null);
   const { busy, error, run } = useDoing();
-  const calling = useRef(false); // busy disables the button only with the next drawing
+  const calling = useRef(false); // busy stops the button only with the next drawing
   const box = useRef<HTMLFormElement>(null);
-  if (!value) return unread ? <Failure error={unread} retry={retry} /> : <Loading />;
+  if (!value) return <Status of={reading} />;
   const methods = value.filter((m) => !only || !m.stateless);
   const method = methods.find((m) => m.name === form.method) ?? methods[0];
   if (!method) return <Empty>The class has no methods to call{only && " on an object"}.</Empty>;
 
   const partitions = method.stateless ? 1 : (document.odgm?.partition_count ?? 1);
-  const cluster = form.cluster || clusters[0];
+  const cluster = site || clusters[0];
   const target: Target = only ?? {
     ...(!method.stateless && form.object && { object: form.object }),
-    ...(cluster && (form.cluster || clusters.length > 1 || document.status?.sites) && { cluster }),
+    ...(cluster && (site || clusters.length > 1 || document.status?.sites) && { cluster }),
     ...(partitions > 1 && form.partition && { partition: form.partition }),
   };
   const field = (name: keyof typeof form, shows = form[name]) => ({
@@ -130,14 +133,10 @@ export function Invoke({ document, clusters, only, called }: { document: Deploym
             <input {...field("partition")} type="number" min={0} max={partitions - 1} placeholder="0" />
           </label>
         )}
-        {!only && (form.cluster || clusters.length > 1) && (
+        {!only && (site || clusters.length > 1) && (
           <label>
             Cluster
-            <select {...field("cluster", cluster)}>
-              {clusters.map((c) => (
-                <option key={c}>{c}</option>
-              ))}
-            </select>
+            <SiteChoice clusters={clusters} chosen={cluster ?? ""} />
           </label>
         )}
       </div>

@@ -1,10 +1,8 @@
 import { useState } from "preact/hooks";
-import { Dialog } from "./actions";
-import { ApiError, read, send } from "./api";
+import { get } from "./api";
 import { clusterPath, labelsOf } from "./clusterdetails";
+import { Confirm, type Preview, dryRun } from "./confirm";
 import { quote } from "./invoke";
-import { Failure, Loading } from "./parts";
-import { useCalm, useRead } from "./read";
 import type { Applied, Cluster, ClusterEffects } from "./types";
 
 type Labels = Record<string, string>;
@@ -16,15 +14,12 @@ function parse(text: string, before: Labels): Labels | null {
   return Object.fromEntries(pairs.map((pair) => [pair[1], pair[2]]));
 }
 
-/** Asks the node what new labels would cause. */
-async function readEffects(cluster: string, labels: Labels): Promise<ClusterEffects> {
-  const { body } = await read<Cluster>(clusterPath(cluster));
-  const response = await send("/api/v1/apply?dry_run=true", {
-    method: "POST",
-    headers: { "Content-Type": "application/json" },
-    body: JSON.stringify({ clusters: [{ ...body, labels }] }),
-  });
-  return ((await response.json()) as Applied).things[0]!.effects!;
+/** Previews the user's changes on the labels that the cluster has now, so that those of a colleague stay. */
+async function previewLabels(name: string, set: Labels, removed: string[]): Promise<Preview<{ labels: string[]; effects: ClusterEffects }>> {
+  const cluster = await get<Cluster>(clusterPath(name));
+  cluster.labels = Object.fromEntries(Object.entries({ ...cluster.labels, ...set }).filter(([key]) => !removed.includes(key)));
+  const preview = await dryRun<Applied>("POST", "/api/v1/apply", { clusters: [cluster] });
+  return { ...preview, shown: { labels: labelsOf(cluster), effects: preview.shown.things[0]!.effects! } };
 }
 
 /** Says which deployments would come to a cluster, and which would leave it. */
@@ -39,37 +34,36 @@ function Effects({ of }: { of: ClusterEffects }) {
 
 /** Edits the labels of a cluster, and says what that would cause. */
 export function LabelDialog({ cluster, close }: { cluster: Cluster; close: () => void }) {
-  const [before] = useState<Labels>(cluster.labels ?? {});
+  const before = cluster.labels ?? {};
   const [text, setText] = useState(labelsOf(cluster).join("\n"));
   const after = parse(text, before);
-  const asked = useCalm(text, 400);
-  const { value, error, retry } = useRead(async () => ({ asked, effects: await readEffects(cluster.name, parse(asked, before) ?? before) }), [cluster.name, asked]);
-  const preview = value?.asked === text ? value : null;
-  const set = Object.entries(after ?? {}).filter(([key, value]) => before[key] !== value).map((pair) => pair.join("="));
-  const removed = Object.keys(before).filter((key) => after && !Object.hasOwn(after, key)).map((key) => key + "-");
-  const changes = [...set, ...removed];
-  const save = async (): Promise<void> => {
-    const { body } = await read<Cluster>(clusterPath(cluster.name));
-    if (labelsOf(body).sort().join() !== labelsOf({ ...body, labels: before }).sort().join()) throw new ApiError("Somebody has changed the labels meanwhile. Close this, and open it again.", 409);
-    await send(clusterPath(cluster.name), {
-      method: "PUT",
-      headers: { "Content-Type": "application/json", "If-Match": `"${body.resource_version}"` },
-      body: JSON.stringify({ ...body, labels: after }),
-    });
-  };
+  const set = Object.entries(after ?? {}).filter(([key, value]) => before[key] !== value);
+  const removed = Object.keys(before).filter((key) => after && !Object.hasOwn(after, key));
+  const changes = [...set.map((pair) => pair.join("=")), ...removed.map((key) => key + "-")];
+  const form = (
+    <>
+      <p>Write one KEY=VALUE on each line. A deployment that runs everywhere comes to this cluster if the labels fit its selector.</p>
+      <textarea aria-label="Labels" rows={5} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} />
+      {!after && <p class="note">Each line must have the form KEY=VALUE.</p>}
+    </>
+  );
   return (
-    <Dialog
+    <Confirm
       title={`Labels of ${cluster.name}`}
       command={["oprc-pm label clusters", cluster.name, ...(changes.length > 0 ? changes.map(quote) : ["KEY=VALUE"]), "--overwrite"].join(" ")}
+      kind="clusters"
       close={close}
-      ready
-      held={changes.length === 0 || !preview}
-      act={{ name: "Save the labels", kind: "clusters", destroys: preview?.effects.leaves !== undefined, run: save }}
+      form={form}
+      inputs={changes}
+      preview={() => (changes.length > 0 ? previewLabels(cluster.name, Object.fromEntries(set), removed) : null)}
+      action={({ effects }) => ({ name: "Save the labels", destroys: effects.leaves !== undefined })}
     >
-      <p>Write one KEY=VALUE on each line. A deployment that runs everywhere comes to this cluster if the labels fit its selector.</p>
-      <textarea class="labels" aria-label="Labels" rows={5} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} />
-      {!after && <p class="note">Each line must have the form KEY=VALUE.</p>}
-      {error ? <Failure error={error} retry={retry} /> : preview ? <Effects of={preview.effects} /> : <Loading />}
-    </Dialog>
+      {({ labels, effects }) => (
+        <>
+          <p>The cluster then has {labels.length > 0 ? labels.join(", ") : "no labels"}.</p>
+          <Effects of={effects} />
+        </>
+      )}
+    </Confirm>
   );
 }

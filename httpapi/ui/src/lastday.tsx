@@ -1,13 +1,15 @@
 import type { ComponentChildren } from "preact";
 import { ClusterLinks, Next } from "./cells";
 import { NextWindow, isFrozen } from "./clusterdetails";
-import { type Day, bySite, useUnfinished } from "./day";
+import { bySite, useUnfinished } from "./day";
 import { stateOf } from "./disks";
 import { groupOf, releaseOf, subjectOf } from "./group";
 import { clusters, deployments } from "./live";
 import { byName, grouped } from "./names";
-import { Ago, Empty, Failure, type Look, Mark, Moment, Said, Sender, count, counted, lookOf, rolledBack, stateLooks } from "./parts";
+import { Ago, Empty, type Look, Mark, Moment, Said, Sender, count, counted, lookOf, rolledBack, stateLooks } from "./parts";
+import { type Loaded, Status } from "./read";
 import { deploymentHref, href } from "./route";
+import { sitesText } from "./sites";
 import { useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, Deployment, PlatformEvent, Summary } from "./types";
@@ -61,6 +63,8 @@ function storiesOfRelease(told: PlatformEvent[], d: Summary): Story[] {
     }
     stories.unshift(story(e, setbacks[e.reason] ?? steps[e.reason]!));
   }
+  // The event counted the sites of its own moment, and those that were offline may have caught up since.
+  if (stories[0]?.look === looks.released && d.sites && d.state === "running") stories[0].what = `revision ${d.revision} runs in ${sitesText(d.sites)}`;
   return stories;
 }
 
@@ -138,10 +142,15 @@ function awayStories(day: PlatformEvent[], known: Map<string, Cluster>): Story[]
   const back = names.map((name) => known.get(name)!.health.since ?? "").sort().at(-1);
   const what = (
     <>
-      {names.length === 1 ? "it" : `the first of ${counted(names.length, "site")}`} stopped answering at <Moment at={losses[0]!.at} />
+      {losses.length === 1 ? "it stopped answering" : `${counted(losses.length, "outage")}; the first began`} at <Moment at={losses[0]!.at} />
+      {losses.length > 1 && (
+        <>
+          , the last at <Moment at={losses.at(-1)!.at} />
+        </>
+      )}
       {back && (
         <>
-          , and {names.length === 1 ? "is" : "all are"} back since <Moment at={back} />
+          , and {losses.length === 1 ? "is" : names.length === 1 ? "the site is" : "all are"} back since <Moment at={back} />
         </>
       )}
     </>
@@ -184,12 +193,12 @@ const columns = [
 ];
 
 /** The releases and rollbacks of the last 24 hours, and the sites that were away or are behind. */
-export function LastDay({ day }: { day: Day }) {
+export function LastDay({ day }: { day: Loaded<PlatformEvent[]> }) {
   const { byKey, worst } = useStore(deployments);
   const all = useStore(clusters);
   const unfinished = useUnfinished(worst).sort((a, b) => byName(a.key, b.key));
   const known = new Map(all.map((c) => [c.name, c]));
-  const told = day.events ?? [];
+  const told = day.value ?? [];
   const kinds = [releaseStories(told, byKey), unfinished.flatMap((d) => behindStories(d, known)), frozenStories(all, unfinished), objectStories(told), awayStories(told, known)];
   const rows = kinds.flatMap((some, i) => some.slice(0, i === 0 ? mostReleases : mostOfAKind));
   const hidden = kinds.flat().length - rows.length;
@@ -199,8 +208,8 @@ export function LastDay({ day }: { day: Day }) {
         <h2>The last 24 hours</h2>
         <a href={href(["events"])}>{hidden > 0 ? `${count(hidden)} more, and all events` : "All events"}</a>
       </div>
-      {day.error && <Failure error={day.error} retry={day.retry} />}
-      {rows.length > 0 ? <Table label="The last 24 hours" wraps keyOf={(s) => s.id} rows={rows} columns={columns} /> : day.events && <Empty>There was no release, and no site has come back from an outage.</Empty>}
+      <Status of={day} />
+      {rows.length > 0 ? <Table label="The last 24 hours" wraps keyOf={(s) => s.id} rows={rows} columns={columns} /> : day.value && <Empty>There was no release, and no site has come back from an outage.</Empty>}
     </>
   );
 }

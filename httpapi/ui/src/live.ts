@@ -1,11 +1,12 @@
-import { ApiError, loginWanted, read, send, signedIn, words } from "./api";
+import { ApiError, endSession, forbidden, get, loginWanted, read, send, signedIn, words } from "./api";
+import { whereOf } from "./eventfilter";
 import { inOrder, reorder } from "./filter";
+import { Reader, failures } from "./read";
 import { route } from "./route";
 import { Store } from "./store";
-import { whereOf } from "./eventfilter";
 import { summaryOf } from "./summary";
 import { onCrowd, restMillis, setFollows, takesTurns, turnMillis } from "./tabs";
-import type { Change, Cluster, ControlPlane, Member, Platform, PlatformEvent, Session, Summary } from "./types";
+import type { Change, Cluster, ControlPlane, Platform, PlatformEvent, Session, Summary } from "./types";
 
 // The data that all pages share is read once. One watch stream then keeps it current, as long
 // as the tab is visible.
@@ -38,9 +39,20 @@ export const events = new Store<PlatformEvent[]>([]);
 export const packageChanges = new Store(0);
 export const platform = new Store<Platform | null>(null);
 export const session = new Store<Session | null>(null);
-export const controlPlane = new Store<ControlPlane | ApiError | null>(null);
+const servers = new Reader(() => get<ControlPlane>("/api/v1/cluster/health"));
+export const controlPlane = servers.state;
 /** Milliseconds since this node heard from a leader; null: it has one. */
 export const behind = new Store<number | null>(null);
+
+/** True while the page can't vouch for what it shows. Nothing is green then. */
+export const isStale = new Store(false);
+for (const store of [connection, failures, behind, controlPlane]) {
+  store.follow(() => {
+    const { state, error } = connection.value;
+    const isLeaderless = controlPlane.value.value?.leader === "" && !!controlPlane.value.value.problems;
+    isStale.set((state !== "live" && !!error) || failures.value.size > 0 || behind.value !== null || isLeaderless);
+  });
+}
 
 // Changes that come together are drawn together.
 
@@ -124,7 +136,7 @@ const seen = new Store(!document.hidden);
 let hiding = 0;
 document.addEventListener("visibilitychange", () => {
   clearTimeout(hiding);
-  if (!document.hidden) return seen.set(true);
+  if (!document.hidden) return seen.set(true), pollSoon();
   hiding = window.setTimeout(() => {
     seen.set(false);
     setFollows(false);
@@ -134,9 +146,9 @@ document.addEventListener("visibilitychange", () => {
 
 /** Follows the platform for as long as the page is there. */
 export async function follow(): Promise<never> {
-  void poll();
+  poll();
   let index = 0;
-  let failures = 0;
+  let attempts = 0;
   for (;;) {
     await until(seen, Boolean);
     await until(loginWanted, (wanted) => wanted === "");
@@ -145,17 +157,15 @@ export async function follow(): Promise<never> {
       if (index === 0) index = await readLists();
       await readChanges(index, (reached) => {
         index = reached;
-        failures = 0;
+        attempts = 0;
       });
       if (takesTurns()) await pause(restMillis);
     } catch (error) {
       const failure = words(error);
-      if (failure.status === 401) {
-        index = 0; // somebody else may see something else
-        continue;
-      }
+      if (loginWanted.value) continue;
+      pollSoon(); // the cause may be a lost quorum, or the end of the session
       if (failure.status === 410) index = 0; // too long ago: from the start
-      const wait = Math.min(30_000, 1000 * 2 ** failures++) * (0.75 + Math.random() / 2);
+      const wait = Math.min(30_000, 1000 * 2 ** attempts++) * (0.75 + Math.random() / 2);
       const { state, since } = connection.value;
       connection.set({ state: state === "loading" ? "loading" : "lost", since: state === "live" ? Date.now() : since, retryAt: Date.now() + wait, error: failure });
       await pause(wait);
@@ -198,11 +208,13 @@ async function readDeployments(): Promise<{ byKey: Map<string, Summary>; more: b
 /** Reads from the leader's state or, while there is no leader, what this node knows. */
 export async function fresh<T>(path: string): Promise<{ body: T; index: number; next: string }> {
   try {
-    return await read<T>(path);
+    if (behind.value === null) return await read<T>(path);
   } catch (error) {
     if (words(error).status !== 503) throw error;
-    return read<T>(path + (path.includes("?") ? "&" : "?") + "consistency=stale");
   }
+  const answer = await read<T>(path + (path.includes("?") ? "&" : "?") + "consistency=stale");
+  behind.set(Number(answer.headers.get("X-Oprc-Last-Contact-Ms")));
+  return answer;
 }
 
 /** Follows changes from an index on; returns when the stream is to be opened anew. */
@@ -226,7 +238,7 @@ async function readChanges(since: number, reached: (index: number) => void): Pro
     let ended = false; // by a node that says goodbye: another one may go on at once
     for (;;) {
       const { done, value } = await reader.read().catch(() => ({ done: true, value: "" }));
-      if (done && ended) return;
+      if (done && ended) return pollSoon(); // it may have lost its leader
       if (done) throw new ApiError("The connection was closed.", 0);
       heard();
       text += value;
@@ -260,7 +272,7 @@ function take(part: string): number {
   if (name === "put" || name === "delete") apply(JSON.parse(data) as Change);
   if (name === "error") {
     const body = JSON.parse(data) as { error: string; code?: string; request_id?: string };
-    throw new ApiError(body.error, body.code === "gone" ? 410 : body.code === "unauthenticated" ? 401 : 500, body.request_id);
+    throw new ApiError(body.error, body.code === "gone" ? 410 : 500, body.request_id);
   }
   return id;
 }
@@ -307,19 +319,15 @@ function drawEvents(): void {
   events.set(all.sort((a, b) => b.sequence - a.sequence).slice(0, mostEvents));
 }
 
+const clustersReader = new Reader(async () => clusters.set((await fresh<Cluster[]>("/api/v1/clusters")).body));
 let clustersTimer = 0;
 
 /** Clusters change together, so they are read together. */
 export function readClustersSoon(): void {
-  if (clustersTimer) return;
   const pause = Math.max(1000, 5 * clusters.value.length); // a thousand are half a megabyte
-  clustersTimer = window.setTimeout(async () => {
+  clustersTimer ||= window.setTimeout(() => {
     clustersTimer = 0;
-    try {
-      clusters.set((await fresh<Cluster[]>("/api/v1/clusters")).body);
-    } catch {
-      readClustersSoon(); // the stream tells when the connection is lost
-    }
+    clustersReader.ask();
   }, pause);
 }
 
@@ -342,65 +350,53 @@ function pollPause(): number {
   return platform.value?.backup.running ? movingMillis : lookedAtMillis;
 }
 
-async function poll(): Promise<void> {
+function poll(): void {
   clearTimeout(pollTimer);
-  if (!document.hidden && !loginWanted.value) {
-    await pollSession();
-    // Users with roles only in projects may not read these.
-    if (!session.value?.projects) await Promise.all([pollPlatform(), pollServers()]);
-  }
-  clearTimeout(pollTimer); // somebody may have asked for it meanwhile
   pollTimer = window.setTimeout(poll, pollPause());
+  if (document.hidden || loginWanted.value) return;
+  sessionReader.ask();
+  if (session.value) pollNodes();
 }
 
-async function pollSession(): Promise<void> {
-  try {
-    session.set((await read<Session>("/api/v1/session")).body);
-  } catch (error) {
-    // A user without a role must be able to sign out.
-    if (words(error).status === 403) signedIn.set(true);
+/** Users with roles only in projects may not read these. */
+function pollNodes(): void {
+  if (session.value?.projects) return;
+  servers.ask();
+  platformReader.ask();
+}
+
+/** Another user, or other rights, end the session: what was loaded may no longer be shown. */
+const sessionReader = new Reader(async () => {
+  const before = session.value;
+  const now = await get<Session>("/api/v1/session").catch((failure: unknown) => {
+    if (words(failure).status !== 403) throw failure;
+    signedIn.set(true); // a user without a role must be able to sign out
+    return null;
+  });
+  if (before) {
+    if (canonical(before) !== canonical(now)) endSession();
+  } else if (now) {
+    session.set(now);
+    pollNodes();
   }
-}
+});
 
-async function pollPlatform(): Promise<void> {
+/** The server sends the members of a map in any order. */
+const canonical = (value: unknown): string => JSON.stringify(value, (_, v: unknown) => (v && typeof v === "object" ? Object.entries(v).sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, one]) => key + canonical(one)).join() : v));
+
+const platformReader = new Reader(async () => {
   try {
-    platform.set((await read<Platform>("/api/v1/summary")).body);
+    platform.set(await get<Platform>("/api/v1/summary"));
     behind.set(null);
   } catch (error) {
-    if (words(error).status !== 503) return;
-    try {
-      const response = await send("/api/v1/summary?consistency=stale");
-      behind.set(Number(response.headers.get("X-Oprc-Last-Contact-Ms")));
-    } catch {
-      // The connection is lost, which the stream tells.
-    }
+    if (words(error).status !== 503) throw error;
+    behind.set(Number((await send("/api/v1/summary?consistency=stale")).headers.get("X-Oprc-Last-Contact-Ms")));
   }
-}
+});
 
-async function pollServers(): Promise<void> {
-  try {
-    controlPlane.set((await read<ControlPlane>("/api/v1/cluster/health")).body);
-  } catch (error) {
-    const failure = words(error);
-    controlPlane.set(failure.status === 412 ? await nodesWithoutLeader() : failure);
-  }
-}
-
-/** Over a shared etcd all nodes are alike: there are no servers with votes, only nodes. */
-async function nodesWithoutLeader(): Promise<ControlPlane | ApiError> {
-  try {
-    const nodes = (await read<Member[]>("/api/v1/members")).body;
-    const servers = nodes.map((m) => ({
-      id: m.id || m.name, name: m.name, version: m.version, role: m.role, voter: true, alive: m.alive,
-      healthy: m.alive && !m.error, last_contact_ms: m.last_contact_ms, lag: 0, reason: m.error ?? "",
-    }));
-    return { healthy: servers.every((s) => s.healthy), failure_tolerance: servers.length - 1, voters: servers.length, leader: "", servers };
-  } catch (error) {
-    return words(error);
-  }
-}
+forbidden.follow(sessionReader.ask);
 
 // Load the user's permissions right after the sign-in.
 loginWanted.follow(() => {
-  if (!loginWanted.value) void poll();
+  if (!loginWanted.value) poll();
 });

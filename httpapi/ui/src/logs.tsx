@@ -1,8 +1,10 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Lack, useLack } from "./actions";
 import { type ApiError, deploymentPath, read, words } from "./api";
-import { Empty, Failure, Loading, clock } from "./parts";
+import { Empty, clock } from "./parts";
+import { type Loaded, Status, useFailure } from "./read";
 import { route } from "./route";
+import { SiteChoice, useSite } from "./site";
 
 /** A line of a pod, or a note without a pod. */
 interface Line {
@@ -29,9 +31,11 @@ function joined(old: Answer | null, body: Answer): Answer {
 }
 
 /** Reads logs, and adds new lines for as long as they are shown. A refusal ends that. */
-function useLogs(path: string): { logs: Answer | null; error: ApiError | null; retry: () => void } {
+function useLogs(path: string): Loaded<Answer> {
   const [logs, setLogs] = useState<Answer | null>(null);
   const [error, setError] = useState<ApiError | null>(null);
+  const at = useRef(0);
+  useFailure(error);
   const [attempt, setAttempt] = useState(0);
   useEffect(() => {
     const stop = new AbortController();
@@ -43,6 +47,7 @@ function useLogs(path: string): { logs: Answer | null; error: ApiError | null; r
           const { body } = await read<Answer>(path + (after && "&after=" + after), stop.signal);
           if (stop.signal.aborted) return;
           after = body.next;
+          at.current = Date.now();
           setLogs((old) => joined(old, body));
           setError(null);
         }
@@ -62,7 +67,7 @@ function useLogs(path: string): { logs: Answer | null; error: ApiError | null; r
       clearTimeout(timer);
     };
   }, [path, attempt]);
-  return { logs, error, retry: () => setAttempt((n) => n + 1) };
+  return { value: logs, error, at: at.current, retry: () => setAttempt((n) => n + 1) };
 }
 
 /** What the pods of a deployment write. */
@@ -73,8 +78,10 @@ export function Logs(props: { name: string; clusters: string[] }) {
 function Lines({ name, clusters }: { name: string; clusters: string[] }) {
   const [grid, setGrid] = useState(route.value.query.has("grid"));
   const [previous, setPrevious] = useState(false);
-  const [cluster, setCluster] = useState(route.value.query.get("cluster") ?? (clusters.length > 10 ? clusters[0]! : ""));
-  const { logs, error, retry } = useLogs(`${deploymentPath(name, "logs")}?data_grid=${grid}&previous=${previous}${cluster && "&cluster=" + encodeURIComponent(cluster)}`);
+  const isFleet = clusters.length > 10; // reading all its sites would take long
+  const cluster = useSite() || (isFleet ? clusters[0]! : "");
+  const reading = useLogs(`${deploymentPath(name, "logs")}?data_grid=${grid}&previous=${previous}${cluster && "&cluster=" + encodeURIComponent(cluster)}`);
+  const logs = reading.value;
   // The box follows new lines unless the reader has scrolled up.
   const box = useRef<HTMLPreElement>(null);
   const atEnd = useRef(true);
@@ -90,15 +97,9 @@ function Lines({ name, clusters }: { name: string; clusters: string[] }) {
         <label class="beside">
           <input type="checkbox" checked={previous} onChange={() => setPrevious(!previous)} /> Before the last crash
         </label>
-        <select aria-label="Cluster" value={cluster} onChange={(e) => setCluster(e.currentTarget.value)}>
-          <option value="">All clusters</option>
-          {clusters.map((c) => (
-            <option key={c}>{c}</option>
-          ))}
-        </select>
+        <SiteChoice clusters={clusters} chosen={cluster} any={isFleet ? "" : "All clusters"} />
       </div>
-      {error && <Failure error={error} retry={retry} />}
-      {!logs && !error && <Loading />}
+      <Status of={reading} />
       {logs?.notes.map((note) => (
         <p key={note} class="note">
           {note}

@@ -1,8 +1,8 @@
-import { useState } from "preact/hooks";
-import { Act, Dialog, preview } from "./actions";
-import { deploymentPath, send } from "./api";
-import { Failure, Loading, Mark, Moment, capital, counted, lookOf } from "./parts";
-import { useRead } from "./read";
+import { Opener } from "./actions";
+import { deploymentPath } from "./api";
+import { Confirm, dryRun } from "./confirm";
+import { Verbatim } from "./object";
+import { Mark, Moment, count, counted, lookOf } from "./parts";
 import { href, search } from "./route";
 import type { Deployment, ObjectBackup, ObjectRestore, Unit } from "./types";
 
@@ -10,6 +10,7 @@ export const isOpenLoss = (b: ObjectBackup): boolean => !!b.loss && !b.loss.clos
 
 const mostSites = 10;
 const mostConflicts = 5;
+const mostIds = 10;
 
 /** The sites of a deployment that have lost objects or may have, each with the words and the command of its verdict. */
 export function LostObjects({ document, units }: { document: Deployment; units: Unit[] }) {
@@ -17,13 +18,14 @@ export function LostObjects({ document, units }: { document: Deployment; units: 
   if (lost.length === 0) return null;
   return (
     <section aria-label="Lost objects">
-      {lost.slice(0, mostSites).map(({ id, cluster, verdict }) => (
-        <p class="note progress" key={cluster + id}>
+      {lost.slice(0, mostSites).map((unit) => (
+        <p class="note progress" key={unit.cluster + unit.id}>
           <Mark look={lookOf("Warning")} />
           <span>
-            In <a href={href(["deployments", document.key, "backups"], { cluster })}>{cluster}</a>, {verdict?.message}.{" "}
-            {verdict?.next && <>Run <code class="whole">{verdict.next}</code></>}
+            In <a href={href(["deployments", document.key, "backups"], { cluster: unit.cluster })}>{unit.cluster}</a>, {unit.verdict?.message}.{" "}
+            {unit.verdict?.next && <>Run <code class="whole">{unit.verdict.next}</code></>}
           </span>
+          <Recover unit={unit} />
         </p>
       ))}
       {lost.length > mostSites && <p class="soft">And in {counted(lost.length - mostSites, "more site")}.</p>}
@@ -42,9 +44,7 @@ function Reach({ backup: { id, objects, loss } }: { backup: ObjectBackup }) {
 
 /** The open losses of one site, with the ways to close them. */
 export function Losses({ name, cluster, backups, changed }: { name: string; cluster: string; backups: ObjectBackup[]; changed: () => void }) {
-  const [asked, ask] = useState<ObjectBackup | "mend" | null>(null);
   const open = backups.filter(isOpenLoss);
-  const close = () => (ask(null), changed());
   if (open.length === 0) return null;
   return (
     <section aria-label="Open losses">
@@ -54,9 +54,9 @@ export function Losses({ name, cluster, backups, changed }: { name: string; clus
             <span>
               <Mark look={{ ...lookOf("Warning"), word: "Lost" }} /> <Reach backup={b} /> {!!b.loss?.conflicts && `The last recovery has left ${counted(b.loss.conflicts, "conflict")}.`}
             </span>
-            <Act kind="deployments" about={b.id} onClick={() => ask(b)}>
+            <Opener kind="deployments" about={b.id} dialog={(close) => <Dismissal name={name} cluster={cluster} id={b.id} close={close} done={changed} />}>
               Dismiss…
-            </Act>
+            </Opener>
           </p>
           {b.loss?.examples && (
             <ul>
@@ -70,51 +70,83 @@ export function Losses({ name, cluster, backups, changed }: { name: string; clus
         </div>
       ))}
       <p class="tools">
-        <Act kind="deployments" look="main" onClick={() => ask("mend")}>
+        <Opener kind="deployments" look="main" dialog={(close) => <Recovery name={name} cluster={cluster} close={close} done={changed} />}>
           Bring the objects back…
-        </Act>
+        </Opener>
       </p>
-      {asked === "mend" && <MendDialog name={name} cluster={cluster} close={close} />}
-      {asked && asked !== "mend" && (
-        <Dialog
-          title={`Dismiss a loss of ${name} in ${cluster}`}
-          command={`oprc-pm objects backups ${name} --cluster ${cluster} --dismiss ${asked.id}`}
-          close={close}
-          ready
-          act={{ name: "Dismiss the loss", kind: "deployments", destroys: true, run: async () => void (await send(deploymentPath(name, "backups", asked.id, "dismiss") + search({ cluster }), { method: "POST" })) }}
-        >
-          <p>
-            <Reach backup={asked} /> The site does not get them back, and its Warning ends. The backup stays pinned.
-          </p>
-        </Dialog>
-      )}
     </section>
   );
 }
 
-function MendDialog({ name, cluster, close }: { name: string; cluster: string; close: () => void }) {
-  const path = deploymentPath(name, "restores") + search({ cluster, backup: "lost" });
-  const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path), [path]);
+/** The button that recovers the losses of a unit's site, if it has some and no recovery runs. */
+export function Recover({ unit: { deployment_key: name, cluster, verdict, recovering } }: { unit: Unit }) {
+  if (verdict?.reason !== "ObjectsLost" || recovering) return null;
   return (
-    <Dialog
+    <Opener kind="deployments" about={`of ${name} in ${cluster}`} dialog={(close) => <Recovery name={name} cluster={cluster} close={close} done={() => (location.hash = href(["deployments", name, "backups"], { cluster }))} />}>
+      Bring the objects back…
+    </Opener>
+  );
+}
+
+interface AtSite {
+  name: string;
+  cluster: string;
+  close: () => void;
+  done: () => void;
+}
+
+function Recovery({ name, cluster, ...ends }: AtSite) {
+  return (
+    <Confirm<ObjectRestore>
+      {...ends}
       title={`Bring back the lost objects of ${name} in ${cluster}`}
       command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup lost`}
-      close={close}
-      ready={value !== null}
-      act={{ name: "Bring them back", kind: "deployments", run: async () => void (await send(path, { method: "POST" })) }}
+      kind="deployments"
+      preview={() => dryRun("POST", deploymentPath(name, "restores") + search({ cluster, backup: "lost" }))}
+      action={(plan) => (plan.id || plan.step === "Done" ? null : { name: "Bring them back" })}
     >
-      {error && (error.status === 409 ? <p class="note">{capital(error.message)}</p> : <Failure error={error} retry={retry} />)}
-      {!value && !error && <Loading />}
-      {value && (
-        <ul>
-          {value.losses?.map((b) => (
-            <li key={b.id}>
-              <Reach backup={b} />
-            </li>
-          ))}
-          <li>The site keeps all entries that it has written. If it has none, the newest loss is restored, and calls fail for some seconds.</li>
-        </ul>
-      )}
-    </Dialog>
+      {({ id, step, losses }) =>
+        id || step === "Done" ? (
+          <p class="note">{id ? "A recovery runs already." : "The site has no open loss."}</p>
+        ) : (
+          <ul>
+            {losses?.map((b) => (
+              <li key={b.id}>
+                <Reach backup={b} />
+              </li>
+            ))}
+            <li>The site keeps all entries that it has written. If it has none, the newest loss is restored, and calls fail for some seconds.</li>
+          </ul>
+        )
+      }
+    </Confirm>
+  );
+}
+
+function Dismissal({ name, cluster, id, ...ends }: AtSite & { id: string }) {
+  return (
+    <Confirm<ObjectBackup>
+      {...ends}
+      title={`Dismiss a loss of ${name} in ${cluster}`}
+      command={`oprc-pm objects backups ${name} --cluster ${cluster} --dismiss ${id}`}
+      kind="deployments"
+      preview={() => dryRun("POST", deploymentPath(name, "backups", id, "dismiss") + search({ cluster }))}
+      action={(b) => (isOpenLoss(b) ? { name: "Dismiss the loss", destroys: true } : null)}
+    >
+      {({ loss }) => {
+        const { closed, lacking = 0, lacking_ids: ids = [] } = loss!;
+        if (closed) return <p class="note">This loss is closed already.</p>;
+        return (
+          <>
+            <p>
+              Backup {id} has {counted(lacking, "object")} that the site's newest backup lacks, or has with other values
+              {ids.slice(0, mostIds).map((one, i) => [i ? ", " : ": ", <code><Verbatim text={one} /></code>])}
+              {lacking > mostIds && ` and ${count(lacking - mostIds)} more`}.
+            </p>
+            <p>The site does not get them back, and its Warning ends. The backup stays pinned.</p>
+          </>
+        );
+      }}
+    </Confirm>
   );
 }

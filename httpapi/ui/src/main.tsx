@@ -1,5 +1,6 @@
 import { render } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { openDialog, rescueFocus } from "./actions";
 import { keepToken, loginWanted, send, words } from "./api";
 import { ApplyPage } from "./apply";
 import { ClusterPage, Clusters } from "./clusters";
@@ -8,11 +9,12 @@ import { DeploymentPage } from "./deployment";
 import { Deployments } from "./deployments";
 import { Events } from "./eventlog";
 import { Finder } from "./finder";
-import { behind, connection, follow, platform, retryNow } from "./live";
+import { behind, connection, controlPlane, follow, isStale, platform, retryNow } from "./live";
 import { Overview } from "./overview";
 import { PackagePage } from "./package";
 import { Packages } from "./packages";
 import { Mark, Missing, Said, Until, clock, span } from "./parts";
+import { failures } from "./read";
 import { href, route } from "./route";
 import { Account, Doors, SignInWarning } from "./signon";
 import { useStore } from "./store";
@@ -32,6 +34,7 @@ function Console() {
   const wanted = useStore(loginWanted);
   const [page = "", name = "", tab = ""] = path;
   const [finding, setFinding] = useState(false);
+  const dialog = useStore(openDialog);
   const [menu, setMenu] = useState(false);
   useEffect(() => {
     const open = (event: KeyboardEvent): void => {
@@ -43,11 +46,11 @@ function Console() {
     return () => removeEventListener("keydown", open);
   }, []);
   useEffect(() => {
-    const title = name || pages.find(([id]) => id === page)?.[1];
+    const title = wanted ? "Sign in" : name || pages.find(([id]) => id === page)?.[1];
     document.title = title && page ? `${title} – oprc-pm` : "oprc-pm";
     // On a screen of medium width the pages' names don't all fit.
     document.querySelector("header [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
-  }, [page, name]);
+  }, [page, name, wanted]);
   return (
     <>
       <a class="skip" href="#main" onClick={toMain}>
@@ -82,6 +85,7 @@ function Console() {
       <main id="main" tabIndex={-1}>
         {wanted ? <Login reason={wanted} /> : <Page page={page} name={name} tab={tab} />}
       </main>
+      {dialog}
     </>
   );
 }
@@ -115,9 +119,10 @@ function toMain(event: Event): void {
 function Connected() {
   const { state } = useStore(connection);
   const wanted = useStore(loginWanted);
+  const stale = useStore(isStale);
   return (
     <span class="connected">
-      {state === "live" && !wanted && <Mark look={{ word: "Live", sign: "check", tone: "good" }} />}
+      {!wanted && (stale ? <Mark look={{ word: "Stale", sign: "question", tone: "warn" }} /> : state === "live" && <Mark look={{ word: "Live", sign: "check", tone: "good" }} />)}
       <Account />
     </span>
   );
@@ -129,10 +134,22 @@ function Bars() {
   const failover = useStore(platform)?.failover;
   const silent = useStore(behind);
   const wanted = useStore(loginWanted);
+  const problems = useStore(controlPlane).value?.problems;
+  const [failure] = useStore(failures).values();
   if (wanted) return null;
   return (
     <>
       <SignInWarning />
+      {problems?.map((problem) => (
+        <p class="bar bad" role="alert" key={problem}>
+          <strong>The control plane is in trouble:</strong> <Said text={problem} />.
+        </p>
+      ))}
+      {failure && !error && (
+        <p class="bar warn" role="status">
+          A part of this page could not be read, so it may be incomplete or out of date. <Said text={failure.message} />
+        </p>
+      )}
       {failover?.braked && (
         <p class="bar bad" role="alert">
           <strong>Failover is suspended.</strong> <Said text={failover.message ?? ""} />
@@ -167,6 +184,7 @@ function Login({ reason }: { reason: string }) {
     event.preventDefault();
     const shown = text.trim();
     if (!shown) return setRefused("Paste a token first.");
+    if (/[^!-~]|^["']|["']$/.test(shown)) return setRefused("A token has no quotes, spaces or special letters. Paste only the token itself.");
     setBusy(true);
     try {
       await send("/api/v1/summary", {}, shown);
@@ -217,6 +235,18 @@ addEventListener("hashchange", () => {
   heights.set(here, height);
   requestAnimationFrame(() => scrollTo(0, height));
 });
+
+// A link to another page takes the focus there, unless that page has taken it, or the link is one of its tabs.
+let shownPath = route.value.path.join("/");
+addEventListener("hashchange", () => {
+  const [before, link] = [shownPath, document.activeElement];
+  shownPath = route.value.path.join("/");
+  if (before === shownPath) return;
+  openDialog.set(null);
+  requestAnimationFrame(() => rescueFocus(link?.matches("a:not(.tabs a)") ? link : null));
+});
+
+isStale.follow(() => document.documentElement.classList.toggle("stale", isStale.value));
 
 // The slash leads to the filter of the page.
 addEventListener("keydown", (event) => {

@@ -152,9 +152,9 @@ class Tile extends Component<TileProps> {
 
   render({ cluster, named, isStop }: TileProps) {
     const text = describe(cluster);
-    const link = { href: clusterHref(cluster.name), "aria-label": text, title: text, tabIndex: isStop ? 0 : -1 };
+    const link = { href: clusterHref(cluster.name), title: text, tabIndex: isStop ? 0 : -1 };
     const shape = shaped(shapeOf(cluster), fillOf(cluster), named);
-    if (!named) return <a {...link} {...shape} />;
+    if (!named) return <a {...link} {...shape} aria-label={text} />;
     return (
       <a {...link}>
         <i {...shape} />

@@ -1,5 +1,7 @@
+import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type ApiError, deploymentPath } from "./api";
+import { ChangeEntry } from "./entry";
 import { Invoke, hex, quote } from "./invoke";
 import { byName } from "./names";
 import { Empty, Failure, bytes, clock, count, counted } from "./parts";
@@ -56,6 +58,8 @@ export function ObjectView({ document, clusters, place, command }: {
   // A call must go where the object was read. The chosen cluster may not hold its partition.
   const cluster = (clusters.length > 1 && lastFound.current?.headers?.get("X-Oprc-Cluster")) || place.cluster;
   const parted = Number(partition) > 0;
+  const change = (entry: string, value: string) =>
+    !object?.exact_id && !object?.hidden && <ChangeEntry id={id} entry={entry} value={value} path={deploymentPath(document.key, "object") + search({ ...place, cluster, entry })} done={reading.again} />;
   return (
     <>
       <div class="tools">
@@ -74,7 +78,7 @@ export function ObjectView({ document, clusters, place, command }: {
         <div>
           {reading.error && <Refusal error={reading.error} />}
           {object?.hidden && <p class="soft">This object was deleted, and then written again. A module reads these entries, but the gateway hides them.</p>}
-          {entries && <Entries of={entries} />}
+          {entries && <Entries of={entries} change={change} />}
           {object && <Triggers of={object} />}
           {object && (
             <p class="more soft">
@@ -87,6 +91,7 @@ export function ObjectView({ document, clusters, place, command }: {
               </code>
             </p>
           )}
+          {object && <p class="soft">The console deletes no objects, because the platform can't use a deleted id again. Change the entries instead.</p>}
         </div>
         {found && (
           <section aria-label="Call a method">
@@ -114,7 +119,7 @@ function entriesOf({ text, base64, crdt_maps }: StoredObject): Entry[] {
   return [...all(text), ...all(base64, "binary"), ...all(crdt_maps, "CRDT map")].sort(([a], [b]) => byName(a, b));
 }
 
-function Entries({ of }: { of: Entry[] }) {
+function Entries({ of, change }: { of: Entry[]; change: (key: string, value: string) => ComponentChildren }) {
   const [filter, setFilter] = useState("");
   const [most, setMost] = useState(entriesAtOnce);
   const fitting = useMemo(() => of.filter(([key]) => key.toLowerCase().includes(filter.toLowerCase())), [of, filter]);
@@ -139,6 +144,7 @@ function Entries({ of }: { of: Entry[] }) {
           <tr>
             <th scope="col" class="key">Key</th>
             <th scope="col">Value</th>
+            <th scope="col" class="act">Action</th>
           </tr>
         </thead>
         <tbody>
@@ -148,6 +154,7 @@ function Entries({ of }: { of: Entry[] }) {
                 <Text text={key} />
               </td>
               <td>{binary ? <Binary base64={value} kind={binary} /> : <Text text={value} />}</td>
+              <td class="act">{!binary && change(key, value)}</td>
             </tr>
           ))}
         </tbody>

@@ -1,12 +1,14 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Lack, useLack } from "./actions";
 import { deploymentPath } from "./api";
+import { DownloadObjects } from "./download";
 import { quote, readMethods } from "./invoke";
 import { session } from "./live";
 import { ObjectView, Refresh, Refusal, Verbatim } from "./object";
 import { Empty, Loading, clock, count, counted } from "./parts";
 import { useOnDemand, useRead } from "./read";
 import { href, route, search } from "./route";
+import { SiteChoice } from "./site";
 import { useStore } from "./store";
 import { Table } from "./table";
 import type { Deployment, ObjectPage, ObjectSummary } from "./types";
@@ -97,14 +99,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
         <button type="submit" class="main">
           Find
         </button>
-        {(cluster || clusters.length > 1 || asksForCluster) && (
-          <select aria-label="Cluster" value={cluster} onChange={(e) => (location.hash = at({ cluster: e.currentTarget.value, cursor: "" }))}>
-            <option value="">{asksForCluster ? "Choose a cluster" : "Any cluster"}</option>
-            {[...new Set([...clusters, cluster])].filter(Boolean).map((c) => (
-              <option key={c}>{c}</option>
-            ))}
-          </select>
-        )}
+        {(cluster || clusters.length > 1 || asksForCluster) && <SiteChoice clusters={clusters} chosen={cluster} any={asksForCluster ? "Choose a cluster" : "Any cluster"} />}
         <Refresh of={listing} />
         <span class="soft" role="status" tabIndex={-1}>
           {listing.busy ? "Listing…" : page && `${counted(page.objects.length, "object")}${cursor || page.next_cursor ? " on this page" : ""}, as of ${clock(listing.at!)}`}
@@ -160,9 +155,12 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
         </nav>
       )}
       {!!page?.objects.length && (
-        <p class="more soft">
-          To save objects to a file, run <code>{command("export")} -f FILE</code>
-        </p>
+        <div class="more buttons">
+          <DownloadObjects path={deploymentPath(key, "export") + search({ cluster, prefix })} name={[key, cluster].filter(Boolean).join("-")} about="the objects" />
+          <span class="soft">
+            It saves all objects{prefix && " with this prefix"}, as <code>{command("export")}{prefix && " --prefix " + quote(prefix)} -f FILE</code> does.
+          </span>
+        </div>
       )}
     </div>
   );

@@ -1,25 +1,24 @@
 import type { ComponentChildren } from "preact";
-import { ApiError } from "./api";
 import { Next } from "./cells";
 import { isFrozen } from "./clusterdetails";
-import { type Day, useDay } from "./day";
-import { stateOf, troubleOf } from "./disks";
 import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
+import { useDay } from "./day";
+import { stateOf, troubleOf } from "./disks";
 import { New } from "./draft";
+import { worstFirst } from "./filter";
 import { releaseOf } from "./group";
 import { LastDay } from "./lastday";
-import { clusters, connection, controlPlane, deployments, platform, session } from "./live";
+import { clusters, connection, controlPlane, deployments, isStale, platform, session } from "./live";
 import { FleetMap, GroupBy } from "./map";
 import { byName, grouped } from "./names";
-import { Ago, Empty, Loading, Mark, Said, Sign, count, counted, lookOf, lookOfDeployment, stateLooks } from "./parts";
-import type { Look } from "./parts";
+import { Ago, Empty, Loading, type Look, Mark, Said, Sign, count, counted, lookOf, lookOfDeployment, stateLooks } from "./parts";
+import type { Loaded } from "./read";
 import { Approve } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, ControlPlane, Group, Platform, State, Summary } from "./types";
-import { worstFirst } from "./filter";
 
 /** Something that needs a person. */
 interface Need {
@@ -41,7 +40,7 @@ interface Need {
 /** The rows for each kind are limited, so that a hundred lost clusters don't hide a failed deployment. */
 const mostNeeds = 6;
 
-const afterRollback = "Fix the cause, and apply the release again. Until then, the earlier version stays.";
+const afterRollback = "Fix the cause, and choose Ship the fix on its page. Until then, the earlier version stays.";
 
 /** The summary of a rollback goes on with other matters after its cause. They get a line of their own. */
 function reasonOf({ why = "", rolled_back: back }: Summary): Pick<Need, "why" | "next" | "besides"> {
@@ -111,14 +110,12 @@ function drainNeeds(all: Cluster[], deployments: Summary[]): Need[] {
   });
 }
 
-function platformNeeds(plane: ControlPlane | ApiError | null, told: Platform | null): Need[] {
+function platformNeeds(plane: Loaded<ControlPlane>, told: Platform | null): Need[] {
   const address = href(["control-plane"]);
   const needs: Need[] = [];
-  if (plane && !(plane instanceof ApiError)) {
-    for (const why of plane.problems ?? []) needs.push({ id: "p/" + why, kind: "Control plane", look: lookOf("Unhealthy"), name: "Nodes", href: address, why });
-    for (const s of plane.servers)
-      if (!s.healthy) needs.push({ id: "s/" + s.id, kind: "Server", look: lookOf("Unhealthy"), name: s.name || s.id, href: address, why: s.reason || "does not answer" });
-  }
+  for (const why of plane.value?.problems ?? []) needs.push({ id: "p/" + why, kind: "Control plane", look: lookOf("Unhealthy"), name: "Nodes", href: address, why });
+  for (const s of plane.value?.servers ?? [])
+    if (!s.healthy) needs.push({ id: "s/" + s.id, kind: "Server", look: lookOf("Unhealthy"), name: s.name || s.id, href: address, why: s.reason || "does not answer" });
   if (told?.backup.last_error)
     needs.push({ id: "backup", kind: "Control plane", look: lookOf("Warning"), name: "Backups", href: address, why: told.backup.last_error, since: told.backup.failing_since });
   return needs;
@@ -141,8 +138,11 @@ function Attention() {
   const plane = useStore(controlPlane);
   const told = useStore(platform);
   const { state } = useStore(connection);
-  // Without the day's events, the page could say that all is well when it is not.
-  if ((state === "loading" && byKey.size === 0) || !(day.events || day.error)) return <Loading />;
+  const user = useStore(session);
+  const stale = useStore(isStale);
+  // With any of these missing, the page could say that all is well when it is not.
+  const isWhole = state !== "loading" && day.value && (user?.projects || (plane.value && told));
+  if (!isWhole && !stale) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
   const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], [...warningNeeds(all), ...drainNeeds(all, list)]];
@@ -156,11 +156,11 @@ function Attention() {
   return (
     <>
       <div class="title">
-        {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? well)} />}
-        <h1>{headline(needs.length, list, caveat(day, all, told))}</h1>
+        {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? (stale ? lookOf("") : well))} />}
+        <h1>{stale && needs.length === 0 ? "The present state is not known" : headline(needs.length, list, caveat(all, told))}</h1>
         {all.length === 0 ? <Connect /> : <New kind="deployments" />}
       </div>
-      {list.length === 0 && (
+      {list.length === 0 && !stale && (
         <Empty>
           {all.length === 0 && (
             <>
@@ -232,9 +232,8 @@ function Reason({ of: n }: { of: Need }) {
 }
 
 /** What limits the good news, or "". */
-function caveat(day: Day, all: Cluster[], told: Platform | null): string {
+function caveat(all: Cluster[], told: Platform | null): string {
   const frozen = all.filter(isFrozen).length;
-  if (!day.events) return "the last 24 hours are unknown";
   if (frozen > 0) return `${counted(frozen, "site")} ${frozen === 1 ? "is" : "are"} frozen`;
   return lacksBackups(told) ? "the control plane has no scheduled backups" : "";
 }
@@ -292,17 +291,17 @@ function Outage({ clusters, deployments }: { clusters: Cluster[]; deployments: S
   );
 }
 
-/** A wait for an approval is counted apart, because it is no fault. So is a rollback, after which the earlier version runs. */
-type Tally = Record<State | "approval" | "back", number>;
+/** A wait for an approval and a pause are counted apart, because they are no faults. So is a rollback, after which the earlier version runs. */
+type Tally = Record<State | "approval" | "paused" | "back", number>;
 
 function tallyOf(list: Summary[]): Tally {
-  const tally = { running: 0, moving: 0, approval: 0, back: 0, degraded: 0, down: 0, unconfirmed: 0 };
-  for (const d of list) tally[d.awaits_approval ? "approval" : d.rolled_back && d.state === "degraded" ? "back" : d.state]++;
+  const tally = { running: 0, moving: 0, approval: 0, paused: 0, back: 0, degraded: 0, down: 0, unconfirmed: 0 };
+  for (const d of list) tally[d.awaits_approval ? "approval" : d.paused ? "paused" : d.rolled_back && d.state === "degraded" ? "back" : d.state]++;
   return tally;
 }
 
 /** The figures that say how much there is, and how much of it is well. */
-function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
+function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: boolean; clusters: Cluster[]; plane: Loaded<ControlPlane>; told: Platform | null }) {
   const projects = useStore(session)?.projects;
   const healthy = clusters.filter((c) => stateOf(c) === "Healthy").length;
   const lost = clusters.filter((c) => c.health.status === "Unhealthy").length;
@@ -310,6 +309,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: b
     ["running", "running"],
     ["moving", "moving"],
     ["approval", "waiting for approval"],
+    ["paused", "paused"],
     ["back", "rolled back"],
     ["degraded", "degraded"],
     ["unconfirmed", "unconfirmed"],
@@ -325,7 +325,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: b
             .map(([state, word], i) => (
               <span key={state}>
                 {i > 0 && ", "}
-                <a href={filterHref("is:" + (state === "approval" || state === "back" ? "degraded" : state))}>
+                <a href={filterHref("is:" + state)}>
                   {count(tally[state])}
                   {more && "+"} {word}
                 </a>
@@ -344,7 +344,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: b
       {!projects && (
         <>
           <div class="card">
-            <Topic name="Control plane" look={!plane || plane instanceof ApiError ? neutral : !plane.healthy ? unwell : plane.failure_tolerance > 0 ? well : neutral} />
+            <Topic name="Control plane" look={planeLook(plane)} />
             <dd>
               <a href={href(["control-plane"])}>{planeText(plane)}</a>
             </dd>
@@ -371,10 +371,12 @@ function Topic({ name, look }: { name: string; look: Look }) {
   );
 }
 
-function planeText(plane: ControlPlane | ApiError | null): string {
-  if (!plane) return "…";
-  return plane instanceof ApiError ? "Its state is unknown" : serversText(plane);
+function planeLook({ value, error }: Loaded<ControlPlane>): Look {
+  if (!value || error) return neutral;
+  return value.problems ? lookOf("Unhealthy") : !value.healthy ? unwell : value.failure_tolerance > 0 ? well : neutral;
 }
+
+const planeText = ({ value, error }: Loaded<ControlPlane>): string => (error ? "Its state is unknown" : value ? serversText(value) : "…");
 
 function backupText(told: Platform | null) {
   if (!told) return "…";

@@ -1,13 +1,14 @@
-import { Lack } from "./actions";
-import { read } from "./api";
+import { Lack, Scope } from "./actions";
+import { get, packagePath } from "./api";
 import { YamlTab, readYaml } from "./code";
-import { DeploymentTable, useAnswer } from "./deployments";
+import { DeploymentTable, useDeploymentsOf } from "./deployments";
 import { Edit } from "./draft";
 import { worstFirst } from "./filter";
 import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
-import { Ago, Empty, Facts, Failure, Loading, Missing, Said, Tabs, Title, count, stateLooks } from "./parts";
-import { useCalm, useRead } from "./read";
+import { Environments, PackageVersions } from "./packageversions";
+import { Ago, Empty, Facts, Missing, Said, Tabs, Title, count, lookOfDeployment } from "./parts";
+import { Status, useCalm, useRead } from "./read";
 import { Removal } from "./remove";
 import { deploymentHref, filterHref, href, packageHref } from "./route";
 import { useNow, useStore } from "./store";
@@ -19,17 +20,19 @@ const mostDeployments = 20;
 
 const tabs = [
   ["", "Contents"],
+  ["versions", "Versions"],
   ["yaml", "YAML"],
 ] as const;
 
 export function PackagePage({ name, tab }: { name: string; tab: string }) {
-  const path = "/api/v1/packages/" + encodeURIComponent(name);
+  const path = packagePath(name);
   const changes = useCalm(useStore(packageChanges), calmMillis);
-  const { value, error, retry } = useRead(async () => (await read<Package>(path)).body, [name, changes]);
-  if (!value && error?.status === 404) return <Missing text={error.message} list="packages" />;
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  const reading = useRead(() => get<Package>(path), [name], [changes]);
+  const { value, error } = reading;
+  if (error?.status === 404) return <Missing text={value ? `package "${name}" was deleted` : error.message} list="packages" />;
+  if (!value) return <Status of={reading} />;
   return (
-    <>
+    <Scope value={value}>
       <div class="title">
         <Title kind="Package" name={name} />
         {value.version && <span>{value.version}</span>}
@@ -40,10 +43,10 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
         <div class="actions">
           <Lack kind="packages" />
           <Edit kind="package" name={name} path={path} main />
-          <Removal kind="packages" name={name} path={path} query="cascade=true" shown={value} command={`oprc-pm delete package ${name} --cascade`} next={href(["packages"])} />
+          <Removal kind="packages" name={name} path={path + "?cascade=true"} command={`oprc-pm delete package ${name} --cascade`} next={href(["packages"])} />
         </div>
       </div>
-      {error && <Failure error={error} retry={retry} />}
+      <Status of={reading} />
       <Trouble name={name} />
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => packageHref(name, id)} />
       {tab === "yaml" && (
@@ -51,8 +54,11 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
           This is the stored document. Its list <code>deployments</code> is empty, because each deployment is a document of its own.
         </p>
       )}
-      {tab === "yaml" ? <YamlTab name={name} get={() => readYaml(path)} version={value.resource_version} /> : <Contents document={value} changes={changes} />}
-    </>
+      {tab === "" && <Contents document={value} changes={changes} />}
+      {tab === "versions" && <PackageVersions name={name} changes={changes} />}
+      {tab === "yaml" && <YamlTab name={name} get={() => readYaml(path)} version={value.resource_version} />}
+      {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
+    </Scope>
   );
 }
 
@@ -61,9 +67,9 @@ function Trouble({ name }: { name: string }) {
   const [worst] = [...useStore(deployments).byKey.values()].filter((d) => d.package_name === name && d.state !== "running" && d.state !== "moving").sort(worstFirst);
   if (!worst) return null;
   return (
-    <p class={"reason " + stateLooks[worst.state].tone}>
+    <p class={"reason " + lookOfDeployment(worst).tone}>
       <span>
-        <a href={deploymentHref(worst.key)}>{worst.key}</a> is {worst.state}: <Said text={worst.why ?? ""} />
+        <a href={deploymentHref(worst.key)}>{worst.key}</a> is {worst.paused ? "paused" : worst.state}: <Said text={worst.why ?? ""} />
       </span>
     </p>
   );
@@ -71,15 +77,14 @@ function Trouble({ name }: { name: string }) {
 
 function Contents({ document, changes }: { document: Package; changes: number }) {
   const name = document.name;
-  const known = useStore(deployments);
-  const asked = useAnswer(known.more ? new URLSearchParams({ package_name: name }).toString() : "");
-  const mine = [...(asked.found ?? known.byKey.values())].filter((d) => d.package_name === name).sort(worstFirst);
+  const mine = useDeploymentsOf(name);
   const classes = document.classes ?? [];
   const functions = document.functions ?? [];
   // The stream has no units here. Most of their changes change the deployment too; the clock finds the rest.
   const versions = [changes, mine.length, mine.reduce((newest, d) => Math.max(newest, d.resource_version), 0), useStore(clusters), useNow(10)];
   return (
     <>
+      <Environments name={name} versions={versions} />
       <Facts
         of={[
           ["Description", document.metadata?.description, "long"],
@@ -89,7 +94,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
           ["Needed by", <Dependants name={name} changes={changes} />],
         ]}
       />
-      <Resources path={"/api/v1/packages/" + encodeURIComponent(name)} versions={versions} />
+      <Resources path={packagePath(name)} versions={versions} />
       <h2>Classes</h2>
       {classes.length === 0 ? (
         <Empty>This package has no classes to deploy.</Empty>
@@ -134,7 +139,6 @@ function Contents({ document, changes }: { document: Package; changes: number })
       )}
       <Secrets document={document} />
       <h2>Deployments</h2>
-      {asked.error && <Failure error={asked.error} />}
       {mine.length === 0 ? <Empty>This package has no deployments. <a href={href(["apply"])}>Apply one</a> to run a class.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
       {mine.length > mostDeployments && (
         <p class="more">
@@ -194,7 +198,7 @@ function Packages({ names }: { names: string[] }) {
 
 /** The packages that depend on this one, and so block its deletion. */
 function Dependants({ name, changes }: { name: string; changes: number }) {
-  const { value, error } = useRead(() => readPackages({ depends_on: name }), [name, changes]);
+  const { value, error } = useRead(() => readPackages({ depends_on: name }), [name], [changes]);
   return (
     <>
       {value ? <Packages names={value.list.filter((p) => p.dependencies.includes(name)).map((p) => p.name)} /> : error ? error.message : "…"}

@@ -4,8 +4,8 @@ import { Names } from "./cells";
 import { New } from "./draft";
 import { deployments, packageChanges } from "./live";
 import { byName } from "./names";
-import { Ago, Empty, Failure, Loading, Mark, count, stateLooks } from "./parts";
-import { useCalm, useRead } from "./read";
+import { Ago, Empty, Mark, count, stateLooks } from "./parts";
+import { Status, useCalm, useRead } from "./read";
 import { filterHref, href, packageHref, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
@@ -23,7 +23,8 @@ export function Packages() {
   const after = query.get("after") ?? "";
   const word = useCalm(filter.trim(), typingMillis);
   const changes = useCalm(useStore(packageChanges), calmMillis);
-  const { value, error, retry } = useRead(() => readPackages({ name_pattern: word, cursor: after }), [word, after, changes]);
+  const reading = useRead(() => readPackages({ search: word, cursor: after }), [after], [word, changes]);
+  const { value } = reading;
   const tallies = useTallies();
   return (
     <>
@@ -34,10 +35,8 @@ export function Packages() {
       <div class="tools">
         <input type="search" aria-label="Filter packages" placeholder="Filter by name" value={filter} onInput={(e) => replace(href(["packages"], { q: e.currentTarget.value }))} />
       </div>
-      {error && <Failure error={error} retry={retry} />}
-      {!value ? (
-        !error && <Loading />
-      ) : value.list.length === 0 ? (
+      <Status of={reading} />
+      {!value ? null : value.list.length === 0 ? (
         <Empty>
           {filter || after ? (
             "No package matches this filter."

@@ -39,8 +39,14 @@ export const offline: Look = { word: "Offline", sign: "question", tone: "warn" }
 export const rolledBack: Look = { word: "Rolled back", sign: "warning", tone: "warn" };
 export const awaiting: Look = { word: "Needs approval", sign: "pause", tone: "busy" };
 
-/** A wait for an approval needs a user, but is no fault. */
-export const lookOfDeployment = (d: Summary): Look => (d.awaits_approval ? awaiting : d.rolled_back && d.state === "degraded" ? rolledBack : stateLooks[d.state]);
+const paused: Look = { word: "Paused", sign: "pause", tone: "busy" };
+
+/** A wait for an approval and a pause need a user, but are no faults. */
+export function lookOfDeployment(d: Summary): Look {
+  if (d.awaits_approval) return awaiting;
+  if (d.paused) return paused;
+  return d.rolled_back && d.state === "degraded" ? rolledBack : stateLooks[d.state];
+}
 
 /** The node judges a unit. */
 export const lookOfUnit = ({ phase, verdict }: Unit): Look => lookOf(verdict?.reason && phase !== "DOWN" ? verdict.level : phase);
@@ -183,13 +189,14 @@ export function Said({ text }: { text: string }) {
 }
 
 /** What went wrong, in the server's words, and the way on. */
-export function Failure({ error, retry }: { error: unknown; retry?: (() => void) | undefined }) {
+export function Failure({ error, retry, staleSince = 0 }: { error: unknown; retry?: (() => void) | undefined; staleSince?: number }) {
   const { message, requestId } = error instanceof ApiError ? error : words(error);
   return (
     <div class="failure" role="alert">
       <p>
         <Said text={message} />
       </p>
+      {staleSince > 0 && <p>What follows is from {clock(staleSince)}, and may be out of date.</p>}
       {requestId && (
         <p class="soft">
           Request <code>{requestId}</code>
@@ -284,6 +291,9 @@ export const count = (n: number): string => (n < 1000 ? String(n) : String(n).re
 
 /** 1 deployment, 2 deployments. */
 export const counted = (n: number, thing: string): string => `${count(n)} ${thing}${n === 1 ? "" : "s"}`;
+
+/** a, b and 3 more. */
+export const listed = (all: string[], most = 8): string => all.slice(0, most).join(", ") + (all.length > most ? ` and ${count(all.length - most)} more` : "");
 
 /** 48 MB. */
 export function bytes(n: number): string {

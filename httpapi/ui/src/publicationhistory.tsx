@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import { Act, Dialog, preview } from "./actions";
-import { Refused, isMistake, useAllowed } from "./allow";
-import { deploymentPath, send } from "./api";
+import { Opener } from "./actions";
+import { isMistake } from "./allow";
+import { deploymentPath } from "./api";
+import { Confirm, dryRun } from "./confirm";
 import { quote } from "./invoke";
-import { Failure, Loading, Mark, Moment, count, counted } from "./parts";
-import { useRead } from "./read";
+import { Mark, Moment, count, counted } from "./parts";
 import type { Publication, PublicationVersion, PublishResult } from "./types";
 
 /** How many ids the preview of an undo names. */
@@ -18,7 +18,6 @@ function whatChanged(v: PublicationVersion): string {
 /** The kept versions of a publication, the newest first. `changed` is called after an undo. */
 export function Versions({ deployment, publication, changed }: { deployment: string; publication: Publication; changed: () => void }) {
   const { name, version, history = [] } = publication;
-  const [wanted, setWanted] = useState<PublicationVersion | null>(null);
   if (history.length < 2) return null;
   return (
     <details class="versions">
@@ -33,14 +32,13 @@ export function Versions({ deployment, publication, changed }: { deployment: str
             {v.version === version ? (
               <Mark look={{ word: "Current", sign: "info", tone: "busy" }} />
             ) : (
-              <Act kind="publications" about={`to version ${v.version} of ${name}`} onClick={() => setWanted(v)}>
+              <Opener kind="publications" about={`to version ${v.version} of ${name}`} dialog={(close) => <Undo deployment={deployment} name={name} to={v} changed={changed} close={close} />}>
                 Go back…
-              </Act>
+              </Opener>
             )}
           </li>
         ))}
       </ol>
-      {wanted && <Undo deployment={deployment} name={name} to={wanted} changed={changed} close={() => setWanted(null)} />}
     </details>
   );
 }
@@ -48,37 +46,30 @@ export function Versions({ deployment, publication, changed }: { deployment: str
 /** Shows what the return to a version would change, and makes it. */
 function Undo({ deployment, name, to, changed, close }: { deployment: string; name: string; to: PublicationVersion; changed: () => void; close: () => void }) {
   const { version, selector = "" } = to;
-  const allowed = useAllowed();
   // During a trial, the user may choose the selector of that version instead. An empty one means all sites.
   const [sites, setSites] = useState<string | null>(null);
   const [query, flag] = sites === null ? ["", ""] : sites ? [`&selector=${encodeURIComponent(sites)}`, ` -l ${quote(sites)}`] : ["&all_clusters=true", " --all-clusters"];
-  const path = allowed.on(`${deploymentPath(deployment, "publications")}/${encodeURIComponent(name)}/undo?to_version=${version}${query}`);
-  const [warnings, setWarnings] = useState<string[]>([]);
-  const { value, error, retry } = useRead(() => preview<PublishResult>("POST", path, undefined, setWarnings), [path]);
+  const path = `${deploymentPath(deployment, "publications", encodeURIComponent(name), "undo")}?to_version=${version}${query}`;
   return (
-    <Dialog
+    <Confirm<PublishResult>
       title={`Go back to version ${version} of ${name}`}
-      command={`oprc-pm objects publish ${quote(deployment)} ${name} --undo --to-version=${version}${flag}${allowed.flags}`}
+      command={`oprc-pm objects publish ${quote(deployment)} ${name} --undo --to-version=${version}${flag}`}
+      kind="publications"
       close={close}
-      ready={value !== null && !value.unchanged}
-      act={{ name: `Publish version ${version} again`, kind: "publications", run: () => send(path, { method: "POST" }).then(changed) }}
-    >
-      {error && isMistake(error) && (
-        <Refused error={error} allowed={allowed}>
+      inputs={[sites]}
+      preview={(allowed) => dryRun("POST", allowed.on(path))}
+      action={(result) => (result.unchanged ? null : { name: `Publish version ${version} again` })}
+      refusal={(error) =>
+        isMistake(error) && (
           <button type="button" onClick={() => setSites(selector)}>
             {selector ? `Go back at the sites with ${selector}` : "Go back at all sites"}
           </button>
-        </Refused>
-      )}
-      {error && !isMistake(error) && <Failure error={error} retry={retry} />}
-      {!value && !error && <Loading />}
-      {value && (value.unchanged ? <p>The present version has the same objects.</p> : <Differences result={value} />)}
-      {warnings.map((text) => (
-        <p class="note" key={text}>
-          {text}
-        </p>
-      ))}
-    </Dialog>
+        )
+      }
+      done={changed}
+    >
+      {(result) => (result.unchanged ? <p>The present version has the same objects.</p> : <Differences result={result} />)}
+    </Confirm>
   );
 }
 

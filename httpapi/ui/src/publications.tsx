@@ -1,16 +1,16 @@
-import { useEffect } from "preact/hooks";
-import { deploymentPath, read } from "./api";
+import { deploymentPath, get } from "./api";
 import { quote } from "./invoke";
 import { Ago, type Look, Mark, Said, capital, count, counted } from "./parts";
 import { Versions } from "./publicationhistory";
-import { useRead } from "./read";
+import { Status, usePolling, useRead } from "./read";
 import { href } from "./route";
 import type { Deployment, Publication } from "./types";
 
 /** How many sites are named for each publication. */
 const mostSites = 5;
 
-function lookOf({ suspended, sites, lacking = [] }: Publication): Look {
+function lookOf({ lost, suspended, sites, lacking = [] }: Publication): Look {
+  if (lost) return { word: "File lost", sign: "warning", tone: "warn" };
   if (suspended) return { word: "Suspended", sign: "warning", tone: "warn" };
   if (lacking.some((site) => site.stuck)) return { word: "Stuck", sign: "warning", tone: "warn" };
   if (lacking.some((site) => site.reason === "Underway")) return { word: "Delivering", sign: "moving", tone: "busy" };
@@ -29,16 +29,14 @@ function gapsOf({ lacking = [], skipping = [] }: Publication): { cluster: string
 /** The publications of a deployment. No watch announces them, so they are read again and again. */
 export function Publications({ document }: { document: Deployment }) {
   const { key, volume_claim } = document;
-  const { value, error, retry } = useRead(async () => (volume_claim ? (await read<Publication[]>(deploymentPath(key, "publications"))).body : []), [key, volume_claim]);
-  useEffect(() => {
-    if (!volume_claim) return;
-    const timer = setTimeout(retry, value?.some((p) => p.lacking) ? 3000 : 10_000);
-    return () => clearTimeout(timer);
-  }, [value, error]);
-  if (!value?.length) return null;
+  const reading = useRead(async () => (volume_claim ? get<Publication[]>(deploymentPath(key, "publications")) : []), [key, volume_claim]);
+  const { value, error, retry } = reading;
+  usePolling(reading, value?.some((p) => p.lacking) ? 3000 : 10_000);
+  if (!error && !value?.length) return null;
   return (
     <section aria-label="Publications">
-      {value.map((p) => {
+      <Status of={reading} />
+      {value?.map((p) => {
         const gaps = gapsOf(p);
         return (
           <div key={p.name}>
@@ -47,6 +45,7 @@ export function Publications({ document }: { document: Deployment }) {
               <span>
                 Version {p.version} of <strong>{p.name}</strong> is at {count(p.sites - (p.lacking?.length ?? 0))} of {counted(p.sites, "site")}
                 {p.selector && " with " + p.selector}. It has {counted(p.objects, "object")}, and was published <Ago at={p.published_at} /> ago.
+                {p.lost && " Its file is gone from the destination, so no new or repaired site gets it. Publish it again."}
                 {p.suspended && " The control plane was restored, so publish the newest file again."}
                 {gaps.slice(0, mostSites).map(({ cluster, text }) => (
                   <span key={cluster}>

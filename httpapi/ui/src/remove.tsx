@@ -1,94 +1,65 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { Act, Dialog, type Kind, asShown, preview } from "./actions";
-import { type ApiError, send } from "./api";
-import { Failure, Loading, counted } from "./parts";
-import { useRead } from "./read";
+import { type Kind, Opener } from "./actions";
+import type { ApiError } from "./api";
+import { Confirm, dryRun } from "./confirm";
+import { counted, listed } from "./parts";
 import type { DeletionPlan } from "./types";
 
-interface Removed {
+const mostNamed = 12;
+
+/** The button that deletes a resource. If that removes others too, or loses objects, the user must type the name. */
+export function Removal({ kind, name, path, command, next, inUse }: {
   kind: Kind & ("packages" | "deployments" | "clusters");
   name: string;
   path: string;
-  /** What else the deletion is to do. */
-  query?: string;
-  /** The version on the page. A newer version is not deleted. */
-  shown?: { resource_version: number; generation: number };
   command: string;
   /** The page that comes afterwards; "": this one. */
   next: string;
   /** What to do if the server refuses because it is still in use. The command then gets --force. */
   inUse?: (refusal: ApiError) => ComponentChildren;
-}
-
-export function Removal(removed: Removed) {
-  const [asking, setAsking] = useState(false);
+}) {
+  const isHarmful = (plan: DeletionPlan): boolean => plan.deployments.length > 0 || !!plan.publications || plan.units > (plan.claims?.length ?? 0);
+  const dialog = (close: () => void) => (
+    <Confirm
+      title={`Delete ${kind.slice(0, -1)} ${name}`}
+      command={(_, error) => (inUse && error?.status === 409 ? command + " --force" : command)}
+      kind={kind}
+      close={close}
+      preview={() => dryRun<DeletionPlan>("DELETE", path)}
+      action={(plan) => ({ name: "Delete " + name, destroys: true, guard: isHarmful(plan) ? name : "" })}
+      refusal={(error) => error.status === 409 && inUse?.(error)}
+      done={() => next && (location.hash = next)}
+    >
+      {(plan) => <Deleted plan={plan} />}
+    </Confirm>
+  );
   return (
-    <>
-      <Act kind={removed.kind} look="danger" onClick={() => setAsking(true)}>
-        Delete…
-      </Act>
-      {asking && <Question {...removed} close={() => setAsking(false)} />}
-    </>
+    <Opener kind={kind} look="danger" dialog={dialog}>
+      Delete…
+    </Opener>
   );
 }
 
-const mostNamed = 12;
-
-/** Previews a deletion. If it removes other resources too, or loses objects, the user must type the name. */
-function Question({ kind, name, path, query = "", shown, command, next, inUse, close }: Removed & { close: () => void }) {
-  const { value, error, retry } = useRead(() => preview<DeletionPlan>("DELETE", path + (query && "?" + query)), [path]);
-  const [typed, setTyped] = useState("");
-  const many = value ? value.deployments.length + value.omitted : 0;
-  const guarded = many > 0 || (value !== null && value.units > (value.claims?.length ?? 0));
-  const refused = inUse && error?.status === 409;
-  const remove = async (): Promise<void> => {
-    const act = (match?: string): Promise<unknown> => send(path + (query && "?" + query), { method: "DELETE", headers: match ? { "If-Match": match } : {} });
-    await (shown ? asShown(path, shown, act) : act());
-    if (next) location.hash = next;
-  };
+function Deleted({ plan: { deployments, omitted, units, clusters, claims, offline, publications, message } }: { plan: DeletionPlan }) {
+  const many = deployments.length + omitted;
+  const fate = !claims ? " The objects there are lost." : units > claims.length ? " Any objects in memory are lost." : "";
   return (
-    <Dialog title={`Delete ${kind.slice(0, -1)} ${name}`} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={guarded && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
-      {refused ? (
-        <>
-          <p class="note">{error.message}.</p>
-          {inUse(error)}
-        </>
-      ) : (
-        error && <Failure error={error} retry={retry} />
+    <>
+      {many > 0 && (
+        <p>
+          {counted(many, "deployment")} {many === 1 ? "goes" : "go"} with it: {deployments.slice(0, mostNamed).join(", ")}
+          {many > mostNamed && ` and ${counted(many - mostNamed, "other")}`}.
+        </p>
       )}
-      {!value && !error && <Loading />}
-      {value && (
-        <>
-          {many > 0 && (
-            <p>
-              {counted(many, "deployment")} {many === 1 ? "goes" : "go"} with it: {value.deployments.slice(0, mostNamed).join(", ")}
-              {many > mostNamed && ` and ${counted(many - mostNamed, "other")}`}.
-            </p>
-          )}
-          <p class={value.units > 0 ? "reason bad" : undefined}>
-            {value.units > 0
-              ? `This stops ${counted(value.units, "unit")} in ${value.clusters.length > mostNamed ? counted(value.clusters.length, "cluster") : value.clusters.join(", ")}.${!value.claims ? " The objects there are lost." : value.units > value.claims.length ? " Any objects in memory are lost." : ""}`
-              : "No running units are affected."}
-          </p>
-          {value.claims && (
-            <p>
-              Objects on volumes stay. To delete them too: <code>kubectl delete pvc {value.claims.join(" ")}</code>
-            </p>
-          )}
-          {value.message && <p class="note">{value.message}.</p>}
-          {guarded && (
-            <p>
-              <label>
-                <span>
-                  To continue, type <code>{name}</code>
-                </span>
-                <input type="text" autocomplete="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
-              </label>
-            </p>
-          )}
-        </>
+      {units > 0 ? <p class="reason bad">{`This stops ${counted(units, "unit")} in ${clusters.length > mostNamed ? counted(clusters.length, "cluster") : clusters.join(", ")}.${fate}`}</p> : <p>No running units are affected.</p>}
+      {publications && <p class="note">These publications are deleted, with their histories: {listed(publications)}.</p>}
+      {offline && <p class="note">The deletion ends only when these offline clusters have returned: {listed(offline)}.</p>}
+      {claims && (
+        <p>
+          Objects on volumes stay. To delete them too: <code>kubectl delete pvc {claims.join(" ")}</code>
+        </p>
       )}
-    </Dialog>
+      {message && <p class="note">{message}.</p>}
+    </>
   );
 }

@@ -1,27 +1,26 @@
-import { useEffect, useState } from "preact/hooks";
-import { Act, Dialog, Lack, preview, useDoing } from "./actions";
-import { deploymentPath, read, send } from "./api";
-import { quote } from "./invoke";
-import { Losses, isOpenLoss } from "./losses";
-import { Ago, Empty, Failure, type Look, Loading, Mark, Moment, Said, bytes, capital, count, counted } from "./parts";
-import { useRead } from "./read";
-import { href, route, search } from "./route";
-import { useStore } from "./store";
-import { Table } from "./table";
+import { useState } from "preact/hooks";
+import { Act, useDoing } from "./actions";
+import { deploymentPath, get, post } from "./api";
+import { Confirm, dryRun } from "./confirm";
+import { isOpenLoss } from "./losses";
+import { Ago, Failure, type Look, Mark, Moment, Said, capital, count, counted } from "./parts";
+import { type Loaded, Status, usePolling, useRead } from "./read";
+import { search } from "./route";
 import type { Deployment, ObjectBackup, ObjectRestore } from "./types";
 
 const hasEnded = (r: ObjectRestore): boolean => r.step === "Done" || r.step === "Canceled";
 
 /** The restores of a deployment. No watch announces them, so they are read again and again: often while one runs. */
-function useRestores(document: Deployment): { restores: ObjectRestore[]; again: () => void } {
-  const { value, error, retry } = useRead(async () => (document.volume_claim ? (await read<ObjectRestore[]>(deploymentPath(document.key, "restores"))).body : []), [document.key, document.volume_claim]);
-  const restores = value ?? [];
-  useEffect(() => {
-    if (!document.volume_claim) return;
-    const timer = setTimeout(retry, restores.every(hasEnded) ? 10_000 : 1000);
-    return () => clearTimeout(timer);
-  }, [value, error]);
-  return { restores, again: retry };
+export function useRestores({ key, volume_claim }: Deployment): Loaded<ObjectRestore[]> {
+  const reading = useRead(async () => (volume_claim ? get<ObjectRestore[]>(deploymentPath(key, "restores")) : []), [key, volume_claim]);
+  usePolling(reading, reading.value?.some((r) => !hasEnded(r)) ? 1000 : 10_000);
+  return reading;
+}
+
+/** Whether the outcome of a recovery still holds: the site's open losses are just those that it has left. */
+export function stillHolds(r: ObjectRestore, backups: ObjectBackup[]): boolean {
+  const open = (some: ObjectBackup[]): string => some.filter(isOpenLoss).map((b) => b.id).sort().join();
+  return !r.mends || r.step !== "Done" || open(r.losses ?? []) === open(backups);
 }
 
 function lookOfRestore(r: ObjectRestore): Look {
@@ -31,9 +30,9 @@ function lookOfRestore(r: ObjectRestore): Look {
   return r.step === "Canceled" ? { word: "Canceled", sign: "cross", tone: "calm" } : { word: r.step, sign: "moving", tone: "busy" };
 }
 
-function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed: () => void }) {
+export function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed: () => void }) {
   const { busy, error, run } = useDoing();
-  const cancel = (r: ObjectRestore) => () => void run(async () => void (await send(deploymentPath(r.deployment, "restores", "cancel") + search({ cluster: r.cluster }), { method: "POST" }))).then(changed);
+  const cancel = (r: ObjectRestore) => () => void run(() => post(deploymentPath(r.deployment, "restores", "cancel") + search({ cluster: r.cluster }))).then(changed);
   return (
     <section aria-label="Restores">
       {restores.map((r) => (
@@ -57,126 +56,58 @@ function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed
 
 /** The restores that run or are stuck. */
 export function RunningRestores({ document }: { document: Deployment }) {
-  const { restores, again } = useRestores(document);
-  const running = restores.filter((r) => !hasEnded(r));
-  return running.length > 0 ? <RestoreList restores={running} changed={again} /> : null;
-}
-
-const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.merged ? "merged" : b.before ? `before-${b.before}` : b.left ? "left" : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (isOpenLoss(b) ? ", lost" : "") + (b.damaged ? ", damaged" : "");
-
-/** The backups of a deployment's objects in one of its clusters, and the way to restore one. */
-export function ObjectBackups({ document, clusters }: { document: Deployment; clusters: string[] }) {
-  const { key } = document;
-  const cluster = useStore(route).query.get("cluster") ?? clusters[0] ?? "";
-  const { restores, again } = useRestores(document);
-  const here = restores.filter((r) => r.cluster === cluster);
-  const { value, error, retry } = useRead(async () => ({ cluster, list: (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body }), [key, cluster, here[0]?.saved_as, here[0]?.ended_at, document.conditions?.find((c) => c.type === "ObjectsKept")?.message]);
-  const backups = value?.cluster === cluster ? value.list : null;
-  const [chosen, setChosen] = useState<string | null>(null);
-  const changesUntil = backups?.find((b) => b.changes_until)?.changes_until;
-  const restore = (b: ObjectBackup) => (
-    <Act kind="deployments" busy={b.damaged === true} about={b.id} onClick={() => setChosen(b.id)}>
-      Restore…
-    </Act>
-  );
+  const reading = useRestores(document);
+  const running = reading.value?.filter((r) => !hasEnded(r)) ?? [];
   return (
     <>
-      {clusters.length > 1 && (
-        <div class="tools">
-          <select aria-label="Cluster" value={cluster} onChange={(e) => (location.hash = href(["deployments", key, "backups"], { cluster: e.currentTarget.value }))}>
-            {[...new Set([...clusters, cluster])].map((c) => (
-              <option key={c}>{c}</option>
-            ))}
-          </select>
-        </div>
-      )}
-      {here.length > 0 && <RestoreList restores={here} changed={again} />}
-      {error && (error.status === 412 ? <Empty>{capital(error.message)}.</Empty> : <Failure error={error} retry={retry} />)}
-      {!backups && !error && <Loading />}
-      {backups?.length === 0 && (
-        <Empty>
-          There is no backup of the objects yet. To make one, run <code>oprc-pm objects backups {quote(key)}{cluster && " --cluster " + quote(cluster)} --now</code>
-        </Empty>
-      )}
-      {!!backups?.length && (
-        <>
-          <Losses name={key} cluster={cluster} backups={backups} changed={() => (retry(), again())} />
-          {changesUntil && (
-            <p class="tools">
-              <span>
-                The collected changes reach until <Ago at={changesUntil} /> ago. The backups below come without the later ones.
-              </span>
-              <Act kind="deployments" onClick={() => setChosen("latest")}>
-                Restore the latest…
-              </Act>
-            </p>
-          )}
-          <Table
-            label="Backups of objects"
-            wraps
-            keyOf={(b) => b.id}
-            rows={backups}
-            columns={[
-              {
-                title: "Made",
-                kind: "name",
-                cell: (b: ObjectBackup) => (
-                  <>
-                    <Moment at={b.created_at} />
-                    <span class="below plain">
-                      {kindOf(b)}, {counted(b.objects, "object")}
-                    </span>
-                  </>
-                ),
-              },
-              { title: "Kind", kind: "class wide", cell: kindOf },
-              { title: "Objects", kind: "number wide", cell: (b: ObjectBackup) => count(b.objects) },
-              { title: "Size", kind: "number wide", cell: (b: ObjectBackup) => bytes(b.size) },
-              { title: "Id", kind: "why", cell: (b: ObjectBackup) => b.id },
-              { title: "Action", kind: "state", has: () => document.volume_claim, cell: restore },
-            ]}
-          />
-          <p class="more soft">
-            {document.volume_claim ? <Lack kind="deployments" what="restore a backup" /> : <>The objects are in memory. To write a backup to them, run <code>oprc-pm objects import {quote(key)} --from-backup ID</code></>}
-          </p>
-        </>
-      )}
-      {chosen && <RestoreDialog key={cluster} name={key} cluster={cluster} backup={chosen} close={() => (setChosen(null), again())} />}
+      {reading.error && <Status of={reading} />}
+      {running.length > 0 && <RestoreList restores={running} changed={reading.retry} />}
     </>
   );
 }
 
-/** backup is an id, or a name such as latest. The restore takes the backup that the preview has shown. */
-function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster: string; backup: string; close: () => void }) {
+/** backup is an id, or latest. Without it the user chooses a time. The restore takes the backup that the preview has shown. */
+export function RestoreDialog({ name, cluster, backup, close, done }: { name: string; cluster: string; backup?: string; close: () => void; done: () => void }) {
+  const [time, setTime] = useState("");
+  const wanted = backup ?? (time && new Date(time).toISOString());
   const pathFor = (id: string): string => deploymentPath(name, "restores") + search({ cluster, backup: id });
-  const path = pathFor(backup);
-  const [warnings, warn] = useState<string[]>([]);
-  const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path, undefined, warn), [path]);
+  const form = !backup && (
+    <p>
+      <label>
+        Restore the objects as they were at this time, in your time zone
+        <input type="datetime-local" step={1} max="9999-12-31T00:00" value={time} onInput={(e) => setTime(e.currentTarget.value)} />
+      </label>
+    </p>
+  );
   return (
-    <Dialog
+    <Confirm<ObjectRestore>
       title={`Restore the objects of ${name} in ${cluster}`}
-      command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup ${backup}`}
+      command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup ${wanted || "TIME"}`}
+      kind="deployments"
       close={close}
-      ready={value !== null}
-      act={{ name: "Replace the objects", kind: "deployments", destroys: true, run: async () => void (await send(pathFor(value?.backup.id ?? backup), { method: "POST" })) }}
+      form={form}
+      inputs={[wanted]}
+      preview={() => (wanted ? dryRun("POST", pathFor(wanted), undefined, (plan) => pathFor(plan.backup.id)) : null)}
+      action={(plan) => (plan.id ? null : { name: "Replace the objects", destroys: true })}
+      done={done}
     >
-      {error && (error.status === 409 ? <p class="note">{capital(error.message)}</p> : <Failure error={error} retry={retry} />)}
-      {!value && !error && <Loading />}
-      {warnings.map((text) => <p class="note" key={text}>{capital(text)}.</p>)}
-      {value && (
-        <ul>
-          <li>
-            All objects are replaced by the {counted(value.backup.objects, "object")} of a backup that was made <Ago at={value.backup.created_at} /> ago.
-          </li>
-          <li>{value.replaces ? `Calls fail for some seconds. The present objects go into a backup, and stay on claim ${value.replaces}.` : "The present claim is gone or is being deleted, so its objects can't be saved."}</li>
-          {value.deletes && (
+      {({ id, backup: { objects, created_at: at }, claim, replaces, deletes }) =>
+        id ? (
+          <p class="note">This backup is being restored already.</p>
+        ) : (
+          <ul>
             <li>
-              Claim {value.claim}, which an earlier restore replaced, is deleted.{" "}
-              {value.deletes.saved_as ? `Its objects are in backup ${value.deletes.saved_as}, and are saved again.` : "It is backed up first."}
+              All objects are replaced by the {counted(objects, "object")} of a backup as of <Moment at={at} />, which is <Ago at={at} /> ago.
             </li>
-          )}
-        </ul>
-      )}
-    </Dialog>
+            <li>{replaces ? `Calls fail for some seconds. The present objects go into a backup, and stay on claim ${replaces}.` : "The present claim is gone or is being deleted, so its objects can't be saved."}</li>
+            {deletes && (
+              <li>
+                Claim {claim}, which an earlier restore replaced, is deleted. {deletes.saved_as ? `Its objects are in backup ${deletes.saved_as}, and are saved again.` : "It is backed up first."}
+              </li>
+            )}
+          </ul>
+        )
+      }
+    </Confirm>
   );
 }

@@ -1,13 +1,12 @@
-import { useState } from "preact/hooks";
-import { Act, Dialog, Lack } from "./actions";
-import { deploymentPath, send } from "./api";
+import { Lack, Opener } from "./actions";
+import { deploymentPath, get, post } from "./api";
+import { Confirm, type Preview } from "./confirm";
 import { Members, subjectOf } from "./group";
 import { Differences, readRevisions } from "./history";
 import { byName } from "./names";
-import { Failure, Loading, Said, count, counted, isSaid } from "./parts";
-import { useRead } from "./read";
+import { Said, count, counted, isSaid } from "./parts";
 import { clusterHref, deploymentHref } from "./route";
-import type { Group, ResourceRollout, Revision, Stage } from "./types";
+import type { Deployment, Group, ResourceRollout, Revision, Stage } from "./types";
 
 const stages: [Stage, string][] = [
   ["new", "New revision"],
@@ -86,19 +85,14 @@ export function Rollout({ name, named, rollout, said }: { name: string; named: b
 
 /** Opens the dialog that approves a revision. */
 export function Approve({ name, group, revision, named }: { name: string; group: Group | undefined; revision: number; named: boolean }) {
-  // The dialog keeps the revision that it has shown, and the server refuses if another one has replaced it.
-  const [shown, setShown] = useState(0);
   return (
-    <>
-      <p class="approve">
-        <Act kind="deployments" look="main" onClick={() => setShown(revision)}>
-          Approve revision {revision}
-          {(named || group) && ` of ${subjectOf(name, group)}`}…
-        </Act>{" "}
-        <Lack kind="deployments" what="approve it" />
-      </p>
-      {shown > 0 && <Approval name={name} group={group} revision={shown} close={() => setShown(0)} />}
-    </>
+    <div class="approve">
+      <Opener kind="deployments" look="main" dialog={(close) => <Approval name={name} group={group} close={close} />}>
+        Approve revision {revision}
+        {(named || group) && ` of ${subjectOf(name, group)}`}…
+      </Opener>{" "}
+      <Lack kind="deployments" what="approve it" />
+    </div>
   );
 }
 
@@ -108,30 +102,41 @@ async function readEarlier(keys: string[], revision: number): Promise<Revision[]
   return all.flat().filter((r) => r.revision < revision).sort((a, b) => b.revision - a.revision);
 }
 
-/** Shows how a revision differs from the one that the other clusters run. */
-function Approval({ name, group, revision, close }: { name: string; group: Group | undefined; revision: number; close: () => void }) {
-  const { value, error, retry } = useRead(() => readEarlier(group?.members ?? [name], revision), [name, revision]);
-  const good = value?.find((r) => r.good_since) ?? value?.[0];
-  const approve = async (): Promise<void> => {
-    await send(deploymentPath(name, "resume"), { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ revision }) });
+/** The revision that waits, and the one that the other clusters run. The server refuses to approve any but the newest. */
+async function previewApproval(name: string, group: Group | undefined): Promise<Preview<{ revision: number; waits: boolean; good: number | undefined }>> {
+  const { revision = 0, reason } = (await get<Deployment>(deploymentPath(name))).rollout_status ?? {};
+  const earlier = await readEarlier(group?.members ?? [name], revision);
+  return {
+    shown: { revision, waits: asksForApproval(reason), good: (earlier.find((r) => r.good_since) ?? earlier[0])?.revision },
+    confirm: () => post(deploymentPath(name, "resume"), { revision }),
   };
+}
+
+/** Shows how a revision differs from the one that the other clusters run. */
+function Approval({ name, group, close }: { name: string; group: Group | undefined; close: () => void }) {
   return (
-    <Dialog
-      title={`Approve revision ${revision} of ${subjectOf(name, group)}`}
-      command={`oprc-pm rollout resume ${name} --revision ${revision}`}
+    <Confirm
+      title={(shown) => `Approve ${shown ? "revision " + shown.revision : "the revision"} of ${subjectOf(name, group)}`}
+      command={(shown) => `oprc-pm rollout resume ${name} --revision ${shown?.revision ?? "N"}`}
+      kind="deployments"
       close={close}
-      ready={value !== null}
-      act={{ name: "Approve", kind: "deployments", run: approve }}
+      preview={() => previewApproval(name, group)}
+      action={({ waits }) => (waits ? { name: "Approve" } : null)}
     >
-      {error ? <Failure error={error} retry={retry} /> : !value && <Loading />}
-      {good && (
-        <>
-          <p>
-            {group && "The approval covers all members. "}The other clusters run revision {good.revision}. They then get these changes:
-          </p>
-          <Differences name={name} group={group} from={good.revision} to={revision} />
-        </>
-      )}
-    </Dialog>
+      {({ revision, waits, good }) =>
+        !waits ? (
+          <p class="note">Revision {revision} does not wait for an approval now.</p>
+        ) : (
+          good && (
+            <>
+              <p>
+                {group && "The approval covers all members. "}The other clusters run revision {good}. They then get these changes:
+              </p>
+              <Differences name={name} group={group} from={good} to={revision} />
+            </>
+          )
+        )
+      }
+    </Confirm>
   );
 }

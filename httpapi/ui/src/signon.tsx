@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
-import { base, keepToken, loginWanted, read, send, signedIn } from "./api";
+import { base, loginWanted, read, send, signedIn } from "./api";
+import { forgetAll, keepNoMore } from "./kept";
 import { session } from "./live";
 import { useStore } from "./store";
 
@@ -69,6 +70,7 @@ async function signOut(): Promise<void> {
   } catch {
     // What is kept here goes all the same; the page then shows whether somebody is still signed in.
   }
-  keepToken("");
+  forgetAll();
+  keepNoMore();
   location.reload(); // what was shown goes, too
 }

@@ -1,5 +1,5 @@
 import { useMemo } from "preact/hooks";
-import { deploymentPath, read } from "./api";
+import { deploymentPath, read, unless } from "./api";
 import { listBackups } from "./classeshere";
 import { readRevisions } from "./history";
 import { deployments } from "./live";
@@ -44,8 +44,8 @@ async function readClass({ key, revision }: Summary): Promise<[string, ClassInSi
     read<Unit[]>(deploymentPath(key, "units")),
     readRevisions(key),
     // Without a destination, these two are refused.
-    read<Publication[]>(deploymentPath(key, "publications")).then((answer) => answer.body.filter((p) => p.sites > 0), () => []),
-    listBackups(key).catch(() => []),
+    read<Publication[]>(deploymentPath(key, "publications")).then((answer) => answer.body.filter((p) => p.sites > 0), unless(412, [])),
+    listBackups(key).catch(unless(412, [])),
   ]);
   const versions = new Map(history.map((r) => [r.revision, codeOf(r)]));
   const lacking = new Set(publications.flatMap((p) => p.lacking?.map((site) => site.cluster) ?? []));
@@ -102,7 +102,7 @@ export function useSiteColumns(): Column<Cluster>[] {
   const classes = everywhere.length > mostClasses ? [] : everywhere;
   const pause = Math.max(2000, millisForUnit * classes.reduce((units, d) => units + d.sites!.total, 0));
   const changes = useCalm(classes.map((d) => d.key + d.resource_version).sort().join(), pause);
-  const { value: sites } = useRead(() => readSites(classes), [classes.length, changes, useNow(Math.max(15, Math.ceil(pause / 1000)))]);
+  const { value: sites } = useRead(() => readSites(classes), [], [classes.length, changes, useNow(Math.max(15, Math.ceil(pause / 1000)))]);
   return useMemo(() => {
     const column = (title: string, concerns: (c: ClassInSite) => unknown, cell: (classes: ClassInSite[], cluster: Cluster) => preact.JSX.Element): Column<Cluster> => {
       const has = (c: Cluster) => sites?.get(c.name)?.some(concerns);

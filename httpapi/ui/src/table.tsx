@@ -16,16 +16,18 @@ const around = 10;
 
 /**
  * A table of any length. All rows have the height --row of the style sheet, so what is above
- * and below is known without being drawn. A short one that wraps shows all of each text.
+ * and below is known without being drawn. A short one that wraps shows all of each text, and so does one that
+ * wraps always, whose rows are then all drawn.
  */
-export function Table<T>({ label, columns: all, rows, keyOf, wraps }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string; wraps?: boolean }) {
+export function Table<T>({ label, columns: all, rows, keyOf, wraps }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string; wraps?: boolean | "always" }) {
   const body = useRef<HTMLTableSectionElement>(null);
-  const [first, last, height] = useWindow(body, rows.length);
+  const isWhole = wraps === "always" || rows.length <= mostRows;
+  const [first, last, height] = useWindow(body, rows.length, isWhole);
   const used = all.map((c) => !c.has || rows.some(c.has));
   // Rows are drawn again when they get another array of columns.
   const columns = useMemo(() => all.filter((_, i) => used[i]), [all, used.join()]);
   return (
-    <table aria-label={label} aria-rowcount={rows.length + 1} class={wraps && rows.length <= mostRows ? "tall" : undefined}>
+    <table aria-label={label} aria-rowcount={rows.length + 1} class={wraps && isWhole ? "tall" : undefined}>
       <thead>
         <tr>
           {columns.map((c) => (
@@ -81,10 +83,10 @@ function Gap({ rows, height }: { rows: number; height: number }) {
 }
 
 /** The rows that are to be drawn: from the first to before the last, and their height. */
-function useWindow(body: { current: HTMLTableSectionElement | null }, length: number): [number, number, number] {
+function useWindow(body: { current: HTMLTableSectionElement | null }, length: number, isWhole: boolean): [number, number, number] {
   const [shown, setShown] = useState({ first: 0, height: 32 });
   useLayoutEffect(() => {
-    if (length <= mostRows) return;
+    if (isWhole) return;
     let frame = 0;
     const look = (): void => {
       frame = 0;
@@ -104,8 +106,8 @@ function useWindow(body: { current: HTMLTableSectionElement | null }, length: nu
       removeEventListener("scroll", later);
       removeEventListener("resize", later);
     };
-  }, [length > mostRows]);
-  if (length <= mostRows) return [0, length, shown.height];
+  }, [isWhole]);
+  if (isWhole) return [0, length, shown.height];
   const fit = Math.min(mostRows, Math.ceil(innerHeight / shown.height) + 2 * around + 5);
   const first = Math.min(shown.first, Math.max(0, length - fit));
   return [first, Math.min(length, first + fit), shown.height];

@@ -1,23 +1,25 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { useFollowed } from "./follow";
-import { Ago, Failure, Loading, Mark, Said, awaiting, capital, failing, lookOf, stateLooks, isSaid } from "./parts";
-import type { Look } from "./parts";
-import { useCalm } from "./read";
+import { fresh } from "./live";
+import { Ago, type Look, Mark, Said, awaiting, capital, failing, isSaid, lookOf, stateLooks } from "./parts";
+import { Status, useCalm, useRead } from "./read";
 import { Rollout, asksForApproval } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href } from "./route";
 import { useNow } from "./store";
 import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn, withReplicas } from "./treeitems";
-import type { State, ResourceNode } from "./types";
+import type { ResourceNode, State } from "./types";
+
+const useTree = (path: string, versions: unknown[]) => useRead(async () => (await fresh<ResourceNode>(path)).body, [path], versions);
 
 /**
  * What runs for a package or deployment. It is read again when one of versions changes. It does not repeat the text in said,
  * nor a complete rollout if the page draws the versions.
  */
 export function Resources({ path, versions, said = "", drawn = false }: { path: string; versions: unknown[]; said?: string; drawn?: boolean }) {
-  const { value, error, retry } = useFollowed<ResourceNode>(path + "/tree", versions);
+  const reading = useTree(path + "/tree", versions);
+  const { value } = reading;
   // The page itself reports a resource that is gone.
-  const failure = error && error.status !== 404 && <Failure error={error} retry={retry} />;
-  if (!value) return error ? <>{failure}</> : <Loading />;
+  const failure = reading.error?.status !== 404 && <Status of={reading} />;
+  if (!value) return <>{failure}</>;
   const rollouts = rolloutsIn(value).filter((d) => !drawn || d.rollout!.phase !== "Complete");
   return (
     <>
@@ -36,7 +38,7 @@ export function Resources({ path, versions, said = "", drawn = false }: { path: 
  */
 function CountedTree({ root, path }: { root: ResourceNode; path: string }) {
   const states = root.children?.flatMap((cluster) => cluster.children?.map((unit) => [unit.name, unit.state, unit.detail])).join();
-  const { value, error } = useFollowed<ResourceNode>(path + "/tree?replicas=true", [useCalm(states, 2000), useNow(10)]);
+  const { value, error } = useTree(path + "/tree?replicas=true", [useCalm(states, 2000), useNow(10)]);
   return <Tree root={value && !error ? withReplicas(root, value) : root} />;
 }
 

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { useFollowed } from "./follow";
-import { events } from "./live";
+import { events, fresh } from "./live";
 import { Empty, clock, count, counted } from "./parts";
+import { Status, useRead } from "./read";
 import { useNow, useStore } from "./store";
 import type { PlatformEvent, TrendMinute, Trends } from "./types";
 
@@ -32,7 +32,8 @@ function withFigures(minutes: TrendMinute[]): TrendMinute[] {
 
 /** The figures of the last hour, as small lines. The pointer picks a minute in all of them. */
 export function LastHour() {
-  const { value, error } = useFollowed<Trends>("/api/v1/trends", [useNow(10)]);
+  const reading = useRead(async () => (await fresh<Trends>("/api/v1/trends")).body, [], [useNow(10)]);
+  const { value } = reading;
   const news = useStore(events);
   const [pointed, setPointed] = useState(-1);
   const minutes = withFigures(value?.minutes ?? []);
@@ -40,6 +41,7 @@ export function LastHour() {
   return (
     <section>
       <h2>The last hour</h2>
+      {reading.error && <Status of={reading} />}
       {value && minutes.length === 0 ? (
         <Empty>There are no figures yet. The first ones come within a minute.</Empty>
       ) : (
@@ -54,7 +56,6 @@ export function LastHour() {
         {minutes.some((m) => m.partial) && "A dotted line means that some nodes have no figures for that time. "}
         {value?.missing && `The figures leave out ${value.missing.join(", ")}, which did not answer. `}
         {value?.only && `Only ${value.only} is counted: nodes that share an etcd can't ask each other. `}
-        {error?.message}
       </p>
     </section>
   );

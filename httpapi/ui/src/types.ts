@@ -9,6 +9,9 @@ export interface Summary {
   why?: string;
   package_name: string;
   class_key: string;
+  /** Its pin, if it has one. */
+  package_version?: string;
+  protected?: boolean;
   clusters: string[];
   sites?: SiteCounts;
   revision?: number;
@@ -21,6 +24,8 @@ export interface Summary {
   stranded?: boolean;
   /** Its rollout waits for a user. The state is then degraded, but nothing has failed. */
   awaits_approval?: boolean;
+  /** The state is degraded only because a user has paused the rollout. */
+  paused?: boolean;
   since?: string;
   resource_version: number;
 }
@@ -55,6 +60,9 @@ export interface Deployment {
   key: string;
   package_name: string;
   class_key: string;
+  /** Absent for the default project. */
+  project?: string;
+  protected?: boolean;
   resource_version: number;
   generation: number;
   created_at?: string;
@@ -93,6 +101,8 @@ export interface Unit {
   message?: string;
   last_error?: string;
   backup_failure?: string;
+  /** A recovery of its lost objects runs. */
+  recovering?: boolean;
   attempts?: number;
   verdict?: { level: "Well" | "Changing" | "Warning" | "Failing"; reason?: string; message?: string; next?: string };
   volume?: { request?: { sync?: string } };
@@ -184,6 +194,8 @@ export interface Session {
   projects?: string[];
   /** The role that the user lacks, by kind of change. */
   needs: Record<string, string>;
+  /** The same for single projects, and under * for any other one. */
+  needs_in?: Record<string, Record<string, string>>;
 }
 
 /** Where a deployment belongs, and why; also what would become of it. */
@@ -194,11 +206,15 @@ export interface Plan {
   notice?: string;
   restores?: Deployment;
   revision?: number;
+  /** The clusters that are in no wave, each entry with its reason. */
   held?: string[];
   waits?: string;
   /** What can be done about a change that waits. */
   ways?: string[];
-  changes?: { action: string; cluster: string; unit: string }[] | null;
+  /** No cluster changes until a user resumes the rollout. */
+  paused?: boolean;
+  changes?: { action: string; cluster: string; reason?: string; holds_objects?: boolean; under_way?: boolean }[] | null;
+  waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
   reason?: string;
   message?: string;
   shortfall?: string;
@@ -303,7 +319,7 @@ export interface TrendMinute {
 
 /** The clusters to which a drain would move deployments. */
 export interface DrainPlan {
-  moves: { deployment: string; to: string[]; stays?: string }[];
+  moves: { deployment: string; to: string[]; stays?: string; stops?: boolean }[];
   omitted: number;
 }
 
@@ -316,29 +332,16 @@ export interface Problem {
   mistake?: boolean;
 }
 
-/** What becomes of a deployment's units. */
-export interface AppliedPlan {
-  id: string;
-  would: string;
-  message?: string;
-  shortfall?: string;
-  waits?: string;
-  ways?: string[];
-  changes: { action: string; cluster: string; reason?: string; holds_objects?: boolean; under_way?: boolean }[];
-  waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
-  /** The clusters that are in no wave, each entry with its reason. */
-  held?: string[];
-}
-
 export interface AppliedThing {
   kind: "cluster" | "package" | "deployment" | "runtime-state";
   name: string;
   outcome: "created" | "updated" | "unchanged";
   line?: number;
   diff: string;
-  plan?: AppliedPlan;
-  rolls?: number;
-  others?: AppliedPlan[];
+  /** Its generation after the write. */
+  generation?: number;
+  plan?: Plan;
+  others?: Plan[];
   omitted?: number;
   effects?: ClusterEffects;
 }
@@ -414,6 +417,24 @@ export interface PackageSummary {
   updated_at?: string;
 }
 
+/** A stored version of a package, and where it is used. */
+export interface PackageVersion extends ChangedBy {
+  version: string;
+  created_at: string;
+  latest: boolean;
+  pinned_by: string[];
+  rolled_back_in: string[];
+  /** clusters run it, of the total that have units of the package. offline counts those of them that don't answer. */
+  runs_in: { environment: string; clusters: number; total: number; offline: number }[];
+}
+
+/** What a promotion does. */
+export interface Promotion {
+  version: string;
+  deployments: { key: string; previous_version: string; changed: boolean; paused?: boolean; ends_rollback?: number; restored_fields?: string[]; plan: Plan }[];
+  warnings?: string[];
+}
+
 /** What a deletion would lead to. */
 export interface DeletionPlan {
   /** The deployments that are deleted too; omitted counts the unnamed ones. */
@@ -422,6 +443,8 @@ export interface DeletionPlan {
   units: number;
   clusters: string[];
   claims?: string[];
+  offline?: string[];
+  publications?: string[];
   message?: string;
 }
 
@@ -436,17 +459,6 @@ export interface Server {
   last_contact_ms: number;
   lag: number;
   reason?: string;
-}
-
-/** A node, as seen by the node that answered. */
-export interface Member {
-  id: string;
-  name: string;
-  role: string;
-  alive: boolean;
-  version: string;
-  last_contact_ms: number;
-  error?: string;
 }
 
 /** How the leader sees the servers of the control plane. */
@@ -522,10 +534,12 @@ export interface ObjectBackup {
   pinned?: boolean;
   damaged?: boolean;
   /** It is set if the site's next volume lacked some of its objects. */
-  loss?: { until: string; known_from: string; closed?: boolean; conflicts?: number; examples?: { id: string; key: string; lost: string; present?: string }[] };
+  loss?: { until: string; known_from: string; closed?: boolean; lacking?: number; lacking_ids?: string[]; conflicts?: number; examples?: { id: string; key: string; lost: string; present?: string }[] };
 }
 
 export interface ObjectRestore {
+  /** Absent in the answer to a dry run, unless that restore runs already. */
+  id?: string;
   deployment: string;
   cluster: string;
   backup: ObjectBackup;
@@ -552,6 +566,8 @@ export interface Publication {
   selector?: string;
   published_at: string;
   suspended?: boolean;
+  /** Its file is gone from the destination. */
+  lost?: boolean;
   sites: number;
   lacking?: { cluster: string; version?: number; reason: string; message: string; stuck?: boolean }[];
   skipping?: { cluster: string; objects: number }[];

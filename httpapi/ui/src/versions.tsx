@@ -3,8 +3,8 @@ import { NextWindow, hasWindow, isFrozen } from "./clusterdetails";
 import { readRevisions } from "./history";
 import { clusters } from "./live";
 import { byName, grouped } from "./names";
-import { Failure, Moment, counted } from "./parts";
-import { useRead } from "./read";
+import { Moment, counted } from "./parts";
+import { Status, useRead } from "./read";
 import { useStore } from "./store";
 import type { Cluster, Deployment, Revision, Unit } from "./types";
 
@@ -49,9 +49,10 @@ function versionsOf(units: Unit[], history: Revision[], current: number): Versio
 /** The sites of a deployment by the version that they run, with their next windows. */
 export function Versions({ document, units }: { document: Deployment; units: Unit[] }) {
   const status = document.rollout_status;
-  const { value: history, error, retry } = useRead(() => readRevisions(document.key), [document.key, status?.revision, status?.phase]);
+  const reading = useRead(() => readRevisions(document.key), [document.key], [status?.revision, status?.phase]);
+  const history = reading.value;
   const known = new Map(useStore(clusters).map((c) => [c.name, c]));
-  if (!history) return error && <Failure error={error} retry={retry} />;
+  if (!history) return reading.error && <Status of={reading} />;
   const versions = versionsOf(units, history, status?.revision ?? 0);
   if (versions.length === 0) return null;
   const failing = new Set(units.filter((u) => u.verdict?.level === "Failing").map((u) => u.cluster));
