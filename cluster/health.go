@@ -140,6 +140,9 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 	out.Warnings = append(p.warnings(out.Servers), p.strangersWelcome(out.Servers)...)
 	p.discountFullDisks(&out)
 	out.AddRefusal(p.n.writeRefusal())
+	if len(out.Problems) == 0 {
+		out.AddProblem(unhealthyMajority(out.Servers))
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range out.Servers {
@@ -148,6 +151,25 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 		}
 	}
 	return out, true
+}
+
+// unhealthyMajority explains that too few voters keep up with the leader, or returns "". Heartbeats keep a leader in office
+// although its entries reach no majority, whatever the reason is.
+func unhealthyMajority(servers []storage.ServerHealth) string {
+	var unhealthy []string
+	voters := 0
+	for _, s := range servers {
+		if !s.Voter {
+			continue
+		}
+		if voters++; !s.Healthy {
+			unhealthy = append(unhealthy, fmt.Sprintf("%s (%s)", cmp.Or(s.Name, s.ID), s.Reason))
+		}
+	}
+	if voters-len(unhealthy) > voters/2 {
+		return ""
+	}
+	return "writes may hang, because no majority of the voters is healthy: " + strings.Join(unhealthy, ", ")
 }
 
 // discountFullDisks marks the servers whose disks are full as unhealthy. Raft still counts their votes, but a majority
