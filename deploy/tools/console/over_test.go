@@ -216,6 +216,7 @@ func (b *tab) throughFront(address string) string {
 		b.trustAnyCertificate()
 		b.do(chromedp.Navigate(outside))
 		b.click("Sign in with corp")
+		b.clicks-- // it is no part of the job that a test counts
 		b.wait("the sign-in", `document.querySelector(".account")`)
 		b.do(chromedp.Navigate("about:blank"))
 	}
