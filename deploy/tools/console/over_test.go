@@ -215,8 +215,11 @@ func (b *tab) throughFront(address string) string {
 	if eval[string](b, "location.origin") != outside {
 		b.trustAnyCertificate()
 		b.do(chromedp.Navigate(outside))
-		b.click("Sign in with corp")
-		b.clicks-- // it is no part of the job that a test counts
+		b.wait("the account, or the way to it", `document.querySelector(".account, .login")`)
+		if eval[bool](b, `!!document.querySelector(".login")`) { // another tab may have signed in
+			b.click("Sign in with corp")
+			b.clicks-- // it is no part of the job that a test counts
+		}
 		b.wait("the sign-in", `document.querySelector(".account")`)
 		b.do(chromedp.Navigate("about:blank"))
 	}
