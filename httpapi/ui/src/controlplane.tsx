@@ -114,7 +114,7 @@ const lagText = (s: Server): string => (s.lag > 0 ? counted(s.lag, "change") + "
 
 function contactText(s: Server): string {
   if (s.role === "leader" && s.alive) return "";
-  return s.last_contact_ms < 0 ? "never" : s.last_contact_ms < 1000 ? `${s.last_contact_ms} ms` : span(s.last_contact_ms);
+  return s.last_contact_ms < 0 ? "unknown" : s.last_contact_ms < 1000 ? `${s.last_contact_ms} ms` : span(s.last_contact_ms);
 }
 
 /** The leader and the server with an id, as they are now. The server refuses if another node leads by the time of the click. */

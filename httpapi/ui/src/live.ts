@@ -213,7 +213,8 @@ export async function fresh<T>(path: string): Promise<{ body: T; index: number; 
     if (words(error).status !== 503) throw error;
   }
   const answer = await read<T>(path + (path.includes("?") ? "&" : "?") + "consistency=stale");
-  behind.set(Number(answer.headers.get("X-Oprc-Last-Contact-Ms")));
+  const silence = answer.headers.get("X-Oprc-Last-Contact-Ms"); // only reads of the state have it
+  if (silence) behind.set(Number(silence));
   return answer;
 }
 
