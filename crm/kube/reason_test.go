@@ -69,8 +69,8 @@ func TestInitContainersAreJudged(t *testing.T) {
 		`{"waiting":{"reason":"ImagePullBackOff","message":"pm:0: not found"}}`: "init container wait: image pm:0 cannot be pulled: not found",
 		`{"waiting":{"reason":"CrashLoopBackOff"}}` + cut:                       "init container wait: container crashed with exit code 255 (3 times)",
 		`{"waiting":{"reason":"PodInitializing"}}` + cut:                        "",
-		`{"running":{}}` + cut:                "",
-		`{"terminated":{"exitCode":0}}` + cut: "",
+		`{"running":{}}` + cut:                                                  "",
+		`{"terminated":{"exitCode":0}}` + cut:                                   "",
 	} {
 		var p pod
 		if err := json.Unmarshal([]byte(`{"spec":{"initContainers":[{"name":"wait","image":"pm:0"}]},

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"cmp"
+	"os"
 	"strconv"
 	"strings"
 )
@@ -70,4 +72,10 @@ func (c *Config) applySampler(env environment) {
 	}
 	c.Observability.TraceRatio = ratio
 	c.note("observability.trace_ratio", name)
+}
+
+// TraceExporterVariable returns one of OpenTelemetry's settings of an exporter, such as TIMEOUT. The variable for traces
+// wins over that for all signals.
+func TraceExporterVariable(name string) string {
+	return cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_"+name), os.Getenv("OTEL_EXPORTER_OTLP_"+name))
 }

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/oprc/oprc-pm/model"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // parseTOML returns the tree of a TOML file. The library's decoder finds all errors, including

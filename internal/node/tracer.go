@@ -17,6 +17,7 @@ const traceFlushTimeout = time.Second
 func newTracer(cfg config.Config, version string, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {
 	return tracing.New(tracing.Config{
 		Collector: cfg.TraceCollectorURL(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version,
+		ExporterVariable: config.TraceExporterVariable,
 	}, logger, set)
 }
 

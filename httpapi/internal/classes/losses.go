@@ -3,6 +3,7 @@ package classes
 import (
 	"cmp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/restore/records"
@@ -66,7 +67,7 @@ func (h *Handlers) DismissLoss(rq web.Request, key string) error {
 	rq.SetAuditCluster(loss.Cluster)
 	rq.SetAuditName(key + "/" + id)
 	newest := backup.NewestAfter(l.All, loss)
-	if err := rq.CheckPreview(loss.IsOpenLoss(), newest.ID); err != nil {
+	if err := preview.Check(rq, loss.IsOpenLoss(), newest.ID); err != nil {
 		return err
 	}
 	answer := records.RedactBackup(loss)

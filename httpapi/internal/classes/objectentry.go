@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"unicode/utf8"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
@@ -45,7 +46,7 @@ func (h *Handlers) SetEntry(rq web.Request) error {
 		}
 		answer.Before = new(string(present.Data))
 	}
-	if err := cmp.Or(rq.CheckPreview(answer), checkGridsRemain(rq, m)); err != nil || dryRun {
+	if err := cmp.Or(preview.Check(rq, answer), checkGridsRemain(rq, m)); err != nil || dryRun {
 		return rq.AnswerResult(answer, err)
 	}
 	o.Entries, o.Triggers = map[string]model.ObjectValue{key: {Data: rq.Ctx.PostBody()}}, nil

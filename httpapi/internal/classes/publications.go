@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
@@ -119,7 +120,7 @@ func (h *Handlers) UndoPublication(rq web.Request, name string) error {
 		return err
 	}
 	return h.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
-		if err := rq.CheckPreview(s.StampOf(name)); err != nil {
+		if err := preview.Check(rq, s.StampOf(name)); err != nil {
 			return err
 		}
 		result, err := s.Undo(ctx, asked, uint64(version)) //nolint:gosec // a count is not negative

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
@@ -66,7 +67,7 @@ func (h *Handlers) Restore(rq web.Request) error {
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
 	case last.ID == "" || last.Step.HasEnded():
 	case isSame && last.Step != model.RestoreCanceling:
-		return rq.AnswerResult(last.ObjectRestore, rq.CheckPreview(last.ID))
+		return rq.AnswerResult(last.ObjectRestore, preview.Check(rq, last.ID))
 	default:
 		return model.Errorf(model.CodeConflict, "another restore in cluster %[1]s has not ended; to follow it, run oprc-pm objects restore %[2]s --cluster %[1]s", last.Cluster, shell.Quote(d.Key))
 	}
@@ -103,7 +104,7 @@ func checkRestorePreview(rq web.Request, d *model.Deployment, lastID string, nex
 	for _, loss := range next.Losses {
 		backups = append(backups, loss.ID)
 	}
-	return rq.CheckPreview(d.CreatedAt, lastID, backups)
+	return preview.Check(rq, d.CreatedAt, lastID, backups)
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name. A merged one is only previewed, and the

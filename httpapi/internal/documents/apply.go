@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -110,7 +111,7 @@ func (w *setWrite) run() (first *prediction, _ error) {
 			w.slot.Release()
 		}
 		g := checkClustersAndDeployments
-		if w.pre.Version != 0 || w.rq.HasPreview() {
+		if w.pre.Version != 0 || preview.IsSent(w.rq) {
 			g = checkAllVersions
 		} else if attempt > maxConditionalAttempts {
 			g = checkNoVersions
@@ -139,10 +140,10 @@ func (w *setWrite) prepare() (*prediction, error) {
 	// A version mismatch is tolerated for a retried request: it has an idempotency key, finds its own changes already
 	// stored, and has nothing left to do.
 	if moved && (w.dryRun || w.key == "" || len(found.changes(checkAllVersions)) > 0) {
-		return nil, web.ErrPreviewChanged()
+		return nil, preview.ErrChanged()
 	}
-	if len(w.done) == 0 && (w.rq.HasPreview() || w.dryRun && !w.a.isBatch) {
-		if err := w.rq.CheckPreview(found.version, found.effectsByName(), found.dependentEditions()); err != nil {
+	if len(w.done) == 0 && (preview.IsSent(w.rq) || w.dryRun && !w.a.isBatch) {
+		if err := preview.Check(w.rq, found.version, found.effectsByName(), found.dependentEditions()); err != nil {
 			return nil, err
 		}
 	}

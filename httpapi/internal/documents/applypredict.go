@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -90,11 +91,11 @@ type dependentDeployment struct {
 }
 
 // dependentEditions lists, by package, the deployments outside the manifest that the write rolls out.
-func (f *prediction) dependentEditions() map[string][]web.Edition {
-	editions := map[string][]web.Edition{}
+func (f *prediction) dependentEditions() map[string][]preview.Edition {
+	editions := map[string][]preview.Edition{}
 	for pkg, dependents := range f.dependents {
 		for _, d := range dependents {
-			editions[pkg] = append(editions[pkg], web.Edition{Name: d.key, Generation: d.generation})
+			editions[pkg] = append(editions[pkg], preview.Edition{Name: d.key, Generation: d.generation})
 		}
 	}
 	return editions

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -41,7 +42,7 @@ type deletion struct {
 type deletionPreview struct {
 	model.DeletionPlan
 	// documents are all that would be deleted. version is the resource version of the first.
-	documents []web.Edition
+	documents []preview.Edition
 	version   uint64
 	// abandoned counts the units of a cluster that is deleted. Other counts of units change during each rollout.
 	abandoned int
@@ -60,13 +61,13 @@ func (d deletion) preview(rq web.Request) (found deletionPreview, _ error) {
 	}); err != nil {
 		return found, err
 	}
-	return found, rq.CheckPreview(found.documents, found.Publications, found.abandoned)
+	return found, preview.Check(rq, found.documents, found.Publications, found.abandoned)
 }
 
 func (p *deletionPreview) addDocument(name string, document []byte) error {
 	var meta model.Meta
 	err := storage.DecodeFields(document, &meta)
-	p.documents = append(p.documents, web.EditionOf(name, meta))
+	p.documents = append(p.documents, preview.EditionOf(name, meta))
 	return err
 }
 
@@ -97,7 +98,7 @@ func (d deletion) dryRun(rq web.Request) error {
 
 // commit deletes the document. A request with a preview deletes only the version that was compared with it.
 func (d deletion) commit(rq web.Request, id string, pre web.Precondition) (storage.Result, error) {
-	if !rq.HasPreview() {
+	if !preview.IsSent(rq) {
 		return rq.Apply(d.command(pre.Version), id)
 	}
 	for attempt := 1; ; attempt++ {
@@ -111,7 +112,7 @@ func (d deletion) commit(rq web.Request, id string, pre web.Precondition) (stora
 			command = pkg
 		}
 		res, err := rq.Apply(command, web.UpdateCommandID(id, "delete", found.version))
-		if !web.IsLostRace(err) || pre.Version != 0 || attempt == web.MaxUpdateAttempts {
+		if !preview.IsLostRace(err) || pre.Version != 0 || attempt == web.MaxUpdateAttempts {
 			return res, err
 		}
 	}

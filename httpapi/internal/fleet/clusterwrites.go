@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -182,7 +183,7 @@ func DrainCluster(rq web.Request) error {
 	if dryRun {
 		return plans.DryRunDrain(rq)
 	}
-	if rq.HasPreview() {
+	if preview.IsSent(rq) {
 		if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error { return plans.CheckDrainPreview(rq, r) }); err != nil {
 			return err
 		}

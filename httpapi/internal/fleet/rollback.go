@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -57,7 +58,7 @@ func RollbackDeployment(rq web.Request) error {
 		if returns, err = g.rollBack(rq, r, wanted, allowed); err != nil {
 			return err
 		}
-		return rq.CheckPreview(covered, members[0].Revision, returns[0].Revision)
+		return preview.Check(rq, covered, members[0].Revision, returns[0].Revision)
 	}
 	if dryRun {
 		return documents.DryRunRollback(rq, change, &returns)
@@ -69,9 +70,9 @@ func RollbackDeployment(rq web.Request) error {
 	return answerRollback(rq, members, returns[0], res, res.Outcome != storage.Unchanged || returned)
 }
 
-func editionsOf(members documents.Members) (editions []web.Edition) {
+func editionsOf(members documents.Members) (editions []preview.Edition) {
 	for _, d := range members {
-		editions = append(editions, web.EditionOf(d.Key, d.Meta))
+		editions = append(editions, preview.EditionOf(d.Key, d.Meta))
 	}
 	return editions
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
@@ -158,7 +159,7 @@ func TransferLeader(rq web.Request) error {
 			return serverOutcome{}, err
 		}
 		if body.From != "" && body.From != rq.Node.Store.Status().LeaderID {
-			return serverOutcome{}, web.ErrPreviewChanged()
+			return serverOutcome{}, preview.ErrChanged()
 		}
 		id := ""
 		if body.To != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -74,16 +75,16 @@ func CheckDrainPreview(rq web.Request, r storage.Reader) error {
 	if err != nil {
 		return err
 	}
-	var present []web.Edition
+	var present []preview.Edition
 	if err := storage.ListDeployments(r, storage.DeploymentQuery{Cluster: name}, "", func(key string, document []byte) (bool, error) {
 		var meta model.Meta
 		err := storage.DecodeFields(document, &meta)
-		present = append(present, web.EditionOf(key, meta))
+		present = append(present, preview.EditionOf(key, meta))
 		return true, err
 	}); err != nil {
 		return err
 	}
-	return rq.CheckPreview(present)
+	return preview.Check(rq, present)
 }
 
 // annotateDrains adds to a plan, for each draining cluster, whether the deployment will leave that cluster soon or

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/preview"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -47,7 +48,7 @@ func Promote(rq web.Request, pkg string) error {
 		if err == nil {
 			return rq.AnswerLarge(&p.result)
 		}
-		if !web.IsLostRace(err) || attempt == web.MaxUpdateAttempts {
+		if !preview.IsLostRace(err) || attempt == web.MaxUpdateAttempts {
 			return err
 		}
 	}
@@ -138,7 +139,7 @@ func (p *promotion) checkPreview(r storage.Reader, identity, version string) err
 		}
 		latest = storage.ResourceVersion(document)
 	}
-	return p.rq.CheckPreview(identity, latest)
+	return preview.Check(p.rq, identity, latest)
 }
 
 // unchangedPut returns a command that changes nothing, and is rejected if the deployment or its status has changed.

@@ -1,10 +1,8 @@
 package tracing
 
 import (
-	"cmp"
 	"log/slog"
 	"net/http"
-	"os"
 	"strconv"
 	"time"
 
@@ -17,14 +15,17 @@ const defaultExportTimeout = 10 * time.Second
 
 // newHTTPClient returns the client of the exporter, whose own sends no pings. An exporter that is given a client ignores
 // OpenTelemetry's variables for certificates and the timeout, so they are applied here.
-func newHTTPClient(logger *slog.Logger) *http.Client {
+func newHTTPClient(variable func(name string) string, logger *slog.Logger) *http.Client {
+	if variable == nil {
+		variable = func(string) string { return "" }
+	}
 	client := &http.Client{Timeout: defaultExportTimeout}
-	if milliseconds, err := strconv.Atoi(exporterVariable("TIMEOUT")); err == nil {
+	if milliseconds, err := strconv.Atoi(variable("TIMEOUT")); err == nil {
 		client.Timeout = time.Duration(milliseconds) * time.Millisecond
 	}
 	transport := pings.DefaultTransport()
 	files := secretfile.TLSConfig{
-		CAFile: exporterVariable("CERTIFICATE"), CertFile: exporterVariable("CLIENT_CERTIFICATE"), KeyFile: exporterVariable("CLIENT_KEY"),
+		CAFile: variable("CERTIFICATE"), CertFile: variable("CLIENT_CERTIFICATE"), KeyFile: variable("CLIENT_KEY"),
 	}
 	if state, err := secretfile.NewTLS(files, logger).State(); err != nil {
 		logger.Warn("cannot use the certificates of the trace exporter", "err", err)
@@ -33,9 +34,4 @@ func newHTTPClient(logger *slog.Logger) *http.Client {
 	}
 	client.Transport = transport
 	return client
-}
-
-// exporterVariable returns a setting of the exporter. The variable for traces wins over that for all signals.
-func exporterVariable(name string) string {
-	return cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_"+name), os.Getenv("OTEL_EXPORTER_OTLP_"+name))
 }

@@ -22,10 +22,8 @@ func TestTheExporterPingsAndHonorsItsVariables(t *testing.T) {
 	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: collector.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", authority)
-	t.Setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "1")
-	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "60000")
-	client := newHTTPClient(slog.New(slog.DiscardHandler))
+	variables := map[string]string{"CERTIFICATE": authority, "TIMEOUT": "60000"}
+	client := newHTTPClient(func(name string) string { return variables[name] }, slog.New(slog.DiscardHandler))
 	defer client.CloseIdleConnections()
 	request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, collector.URL, nil)
 	response, err := client.Do(request)

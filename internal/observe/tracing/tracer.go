@@ -26,6 +26,8 @@ type Config struct {
 	Ratio float64
 	// Node and Version are sent with each span.
 	Node, Version string
+	// ExporterVariable returns one of OpenTelemetry's settings of an exporter, such as TIMEOUT. It may be nil.
+	ExporterVariable func(name string) string
 }
 
 // Tracer starts spans. It is safe for concurrent use.
@@ -52,7 +54,7 @@ func New(cfg Config, logger *slog.Logger, set *metrics.Set) (*Tracer, error) {
 	if err != nil {
 		logger.Warn("cannot use the resource attributes in the environment", "variable", "OTEL_RESOURCE_ATTRIBUTES", "err", err)
 	}
-	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(cfg.Collector), otlptracehttp.WithHTTPClient(newHTTPClient(logger)))
+	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(cfg.Collector), otlptracehttp.WithHTTPClient(newHTTPClient(cfg.ExporterVariable, logger)))
 	if err != nil {
 		return nil, fmt.Errorf("create the trace exporter for %s: %w", cfg.Collector, err)
 	}

@@ -1,4 +1,9 @@
-package web
+// Package preview lets a request confirm its dry run.
+//
+// A person confirms what a dry run has shown, and the state may change in between. An ETag can't guard that time: a
+// package keeps its ETag when it is deployed, and that of a deployment changes with each status. So a dry run answers
+// with a tag of what it has covered, and the real request sends that tag back.
+package preview
 
 import (
 	"crypto/sha256"
@@ -6,37 +11,34 @@ import (
 	"encoding/json/v2"
 	"fmt"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A person confirms what a dry run has shown, and the state may change in between. An ETag can't guard that time: a
-// package keeps its ETag when it is deployed, and that of a deployment changes with each status. So a dry run answers
-// with a tag of what it has covered, and the real request sends that tag back.
+const header = "X-Oprc-Preview"
 
-const headerPreview = "X-Oprc-Preview"
+// IsSent reports whether the request sends the tag of a dry run.
+func IsSent(rq web.Request) bool { return len(rq.Ctx.Request.Header.Peek(header)) > 0 }
 
-// HasPreview reports whether the request sends the tag of a dry run.
-func (rq Request) HasPreview() bool { return len(rq.Ctx.Request.Header.Peek(headerPreview)) > 0 }
-
-// CheckPreview is called by a dry run and by its real request with the same values: all that a person's decision depends
+// Check is called by a dry run and by its real request with the same values: all that a person's decision depends
 // on, and no status that changes by itself. It sends their tag, and refuses a request that has brought another one.
-func (rq Request) CheckPreview(covered ...any) error {
+func Check(rq web.Request, covered ...any) error {
 	digest := sha256.New()
 	if err := json.MarshalWrite(digest, covered, json.Deterministic(true)); err != nil {
 		return fmt.Errorf("encode a preview: %w", err)
 	}
 	tag := hex.EncodeToString(digest.Sum(nil)[:16])
-	if rq.HasPreview() && string(rq.Ctx.Request.Header.Peek(headerPreview)) != tag {
-		return ErrPreviewChanged()
+	if IsSent(rq) && string(rq.Ctx.Request.Header.Peek(header)) != tag {
+		return ErrChanged()
 	}
 	if rq.Ctx.QueryArgs().Has("dry_run") {
-		rq.Ctx.Response.Header.Set(headerPreview, tag)
+		rq.Ctx.Response.Header.Set(header, tag)
 	}
 	return nil
 }
 
-// ErrPreviewChanged returns the refusal of a request whose dry run no longer holds.
-func ErrPreviewChanged() error {
+// ErrChanged returns the refusal of a request whose dry run no longer holds.
+func ErrChanged() error {
 	return model.Errorf(model.CodeFailedPrecondition, "something changed since the preview, so nothing was stored; review the changes again").Because(model.ReasonPreviewChanged)
 }
 
