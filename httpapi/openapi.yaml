@@ -1203,7 +1203,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectId'
-        - {in: query, name: entry, required: true, description: "The key of the entry.", schema: {type: string}}
+        - $ref: '#/components/parameters/entry'
         - $ref: '#/components/parameters/objectCluster'
         - $ref: '#/components/parameters/objectCollection'
         - $ref: '#/components/parameters/callPartition'
@@ -5060,6 +5060,13 @@ components:
       description: "The ID of the last event received, to resume an interrupted stream. Takes precedence over `since`."
       schema:
         type: integer
+    entry:
+      in: query
+      name: entry
+      required: true
+      description: "The key of the entry."
+      schema:
+        type: string
     preview:
       in: header
       name: X-Oprc-Preview

@@ -57,7 +57,7 @@ func (h *Handlers) findBackups(ctx context.Context, rq web.Request, key, id stri
 // listAllClusters extends a listing of one cluster's backups to those of all clusters.
 func listAllClusters(ctx context.Context, rq web.Request, l *choice.Listing, id string) error {
 	if l.Cluster == "" || l.Err != nil {
-		return nil
+		return nil //nolint:nilerr // the listing carries its error to the choice, which may do without it
 	}
 	l.All, l.Err = rq.Node.ObjectBackups.List(ctx, l.Key, "")
 	return filterByRights(rq, l, id)

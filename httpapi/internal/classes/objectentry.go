@@ -2,6 +2,7 @@ package classes
 
 import (
 	"cmp"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/preview"
@@ -19,14 +20,14 @@ type entryChange struct {
 // SetEntry stores the request's body, byte for byte, as one entry of an existing object. Unlike an import, it leaves the
 // other entries alone, which the class may be writing meanwhile.
 func (h *Handlers) SetEntry(rq web.Request) error {
-	key, _, badKey := rq.Query("entry")
+	key, isNamed, badKey := rq.Query("entry")
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
-	ref, err := objectRef(rq)
-	if err := cmp.Or(badKey, badSwitch, err); err != nil {
-		return err
+	ref, badRef := objectRef(rq)
+	if strings.TrimSpace(key) == "" && (isNamed || badRef == nil) {
+		badKey = cmp.Or(badKey, error(web.InvalidField("entry", "query parameter entry must name the entry to write")))
 	}
-	if key == "" {
-		return web.InvalidField("entry", "query parameter entry must name the entry to write")
+	if err := cmp.Or(badKey, badSwitch, badRef); err != nil {
+		return err
 	}
 	ctx, cancel := objectsDeadline(rq)
 	defer cancel()

@@ -13,8 +13,8 @@ import (
 func TestChoose(t *testing.T) {
 	t.Parallel()
 	noon := time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
-	made := func(id string, hoursAgo time.Duration, isReplaced bool) backup.Backup {
-		return backup.Backup{ObjectBackup: model.ObjectBackup{ID: id, Cluster: "east", CreatedAt: noon.Add(-hoursAgo * time.Hour), Replaced: isReplaced}}
+	made := func(id string, hoursAgo int, isReplaced bool) backup.Backup {
+		return backup.Backup{ObjectBackup: model.ObjectBackup{ID: id, Cluster: "east", CreatedAt: noon.Add(-time.Duration(hoursAgo) * time.Hour), Replaced: isReplaced}}
 	}
 	listing := choice.Listing{Key: "till", Cluster: "east", All: []backup.Backup{made("undone", 1, true), made("new", 2, false), made("old", 4, false)}}
 	for name, want := range map[string]struct {
