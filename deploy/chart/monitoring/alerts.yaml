@@ -132,7 +132,7 @@ groups:
       # and of requests for objects are those of a data grid.
       - alert: OprcErrors
         expr: |
-          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz|invoke|getObject|(list|export|import|backUp)Objects|listObjectBackups|exportObjectBackup"}[5m]))
+          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz|invoke|getObject|setEntry|(list|export|import|backUp)Objects|listObjectBackups|exportObjectBackup"}[5m]))
           / sum by (namespace, job) (rate(oprc_http_requests_total{route!~"health|livez|readyz"}[5m])) > 0.01
         for: 5m
         labels: {severity: critical}
