@@ -96,18 +96,21 @@ func (d *Deployment) Summary() DeploymentSummary {
 
 // degrade puts one more trouble before those that the summary has.
 func (s *DeploymentSummary) degrade(why string, since *time.Time) {
-	s.State, s.Why, s.Since, s.Paused = StateDegraded, strings.TrimSuffix(why+"; "+s.Why, "; "), since, false
+	s.State, s.Paused = StateDegraded, false
+	s.Why, s.Since = strings.TrimSuffix(why+"; "+s.Why, "; "), since
 }
 
 // IsPaused reports whether a user has paused the deployment's rollout. The pause of any member holds its group.
 func (d *Deployment) IsPaused() bool {
-	return d.Rollout != nil && d.Rollout.Paused || d.Group() != "" && d.RolloutStatus != nil && d.RolloutStatus.Cause == CausePaused
+	isHeldByGroup := d.Group() != "" && d.RolloutStatus != nil && d.RolloutStatus.Cause == CausePaused
+	return isHeldByGroup || d.Rollout != nil && d.Rollout.Paused
 }
 
 // isOnlyPaused reports whether a change waits for a pause, while nothing fails.
 func (d *Deployment) isOnlyPaused() bool {
 	sites := d.Sites()
-	fails := d.Condition == DeploymentDown || d.Status != nil && d.Status.LastError != "" || sites != nil && sites.Failing > 0
+	hasError := d.Status != nil && d.Status.LastError != ""
+	fails := d.Condition == DeploymentDown || hasError || sites != nil && sites.Failing > 0
 	isAstray := unmet(d.condition(ConditionPlanned)) != "" || d.Replicated().Status == ConditionFalse
 	return d.RolloutStatus != nil && d.RolloutStatus.Cause == CausePaused && !fails && !isAstray
 }

@@ -122,7 +122,8 @@ func filterByRights(rq web.Request, l *choice.Listing, id string) error {
 			owner == owners[project] && (c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb))
 	}
 	if may(project, owners[project]) {
-		if l.Owner = owners[project]; d.Key != "" {
+		l.Owner = owners[project]
+		if d.Key != "" {
 			l.Deployment = &d
 		}
 		l.OfEarlierProject = len(slices.DeleteFunc(l.OfCluster(), func(b backup.Backup) bool { return b.Project != project || b.Owner == l.Owner }))

@@ -159,7 +159,8 @@ func deletionOfCluster(node *web.Node, name string, force bool) deletion {
 			if node.IsClusterConfigured != nil && node.IsClusterConfigured(name) {
 				found.Message = "The configuration of this node names the cluster: it comes back unless it is removed there first"
 			}
-			if found.Units, err = storage.CountUnitsOnCluster(r, name); found.Units > 0 {
+			found.Units, err = storage.CountUnitsOnCluster(r, name)
+			if found.Units > 0 {
 				found.Clusters, found.abandoned = []string{name}, found.Units
 			}
 			return err

@@ -46,7 +46,8 @@ type Step struct {
 // RequestChanges sends a request for changes to the site's guard, and returns the position that the answer reaches.
 func (j *Step) RequestChanges(ctx context.Context, read objects.ChangeRead) (objects.Position, error) {
 	began := time.Now()
-	read.Grid, read.OnSlow, read.OnAwaitingEnd = j.grid, j.OnSlow, j.onAwaitingEnd
+	read.Grid = j.grid
+	read.OnSlow, read.OnAwaitingEnd = j.OnSlow, j.onAwaitingEnd
 	err := j.subject.Backups.ReadChanges(ctx, j.Cluster, &read)
 	j.readAt = cmp.Or(read.GridEndedAt, began)
 	j.grid, j.written, j.VolumeID = read.Grid, read.WriteMarker, read.VolumeID

@@ -27,7 +27,8 @@ func (c *cluster) command(ctx context.Context, servers []*server, args ...string
 	}
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(ctx, c.program, args...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{"HOME=" + c.dir, "OPRC_SERVER=" + strings.Join(urls, ",")}, &stdout, &stderr
+	cmd.Env = []string{"HOME=" + c.dir, "OPRC_SERVER=" + strings.Join(urls, ",")}
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		return outcome{code: -1, stderr: err.Error()}
 	}

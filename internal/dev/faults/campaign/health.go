@@ -69,7 +69,8 @@ func (h *healthChecker) run(ctx context.Context, s *server) {
 			continue
 		}
 		h.mu.Lock()
-		if h.checks++; !isTrue && h.fault == nil {
+		h.checks++
+		if !isTrue && h.fault == nil {
 			h.fault = fmt.Errorf("writes had failed for %v, but cluster health at %s names no cause: %v", failedFor, s.name, got)
 		}
 		h.mu.Unlock()
