@@ -24,7 +24,7 @@ func (h *Handlers) SetEntry(rq web.Request) error {
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
 	ref, badRef := objectRef(rq)
 	if strings.TrimSpace(key) == "" && (isNamed || badRef == nil) {
-		badKey = cmp.Or(badKey, error(web.InvalidField("entry", "query parameter entry must name the entry to write")))
+		badKey = cmp.Or(badKey, web.InvalidField("entry", "query parameter entry must name the entry to write"))
 	}
 	if err := cmp.Or(badKey, badSwitch, badRef); err != nil {
 		return err
