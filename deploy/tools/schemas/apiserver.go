@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	v1 "k8s.io/apiextensions-api/pkg/apis/apiextensions/v1"
 	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
-	v1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	conversion "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
 	structural "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
@@ -28,7 +29,7 @@ func read(text []byte) (*apiextensions.CustomResourceDefinition, error) {
 	v1.SetDefaults_CustomResourceDefinition(&written)
 	v1.SetDefaults_CustomResourceDefinitionSpec(&written.Spec)
 	var definition apiextensions.CustomResourceDefinition
-	if err := v1.Convert_v1_CustomResourceDefinition_To_apiextensions_CustomResourceDefinition(&written, &definition, nil); err != nil {
+	if err := conversion.Convert_v1_CustomResourceDefinition_To_apiextensions_CustomResourceDefinition(&written, &definition, nil); err != nil {
 		return nil, err
 	}
 	definition.Status.StoredVersions = []string{version}
