@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -133,6 +134,21 @@ func TestAShortOutageBlamesNoSite(t *testing.T) {
 		}
 		if got := s.warnings(); len(got) > before {
 			s.Errorf("got the Warnings %s", strings.Join(got[before:], "\n"))
+		}
+	})
+}
+
+// Fault: The last site of a release is away for 30 s, from one moment or another of its backup before the change.
+// Expected: The release waits for it, and does not complete without it.
+func TestAShortOutageFailsNoBackup(t *testing.T) {
+	withBothOutages(t, 2, func(s *shops, links []*uplink) {
+		for i := range 12 {
+			wait.For(s.Context(), 5*time.Minute+time.Duration(i)*time.Second) // the probes fall differently each time
+			links[1].cut()
+			s.beginRelease(strconv.Itoa(i+2), "wave: 2")
+			wait.For(s.Context(), time.Duration(8+2*i)*time.Second)
+			links[1].mend()
+			contains(s.T, s.run(cli.ExitOK, "rollout status till --wait=4m"), "2 of 2")
 		}
 	})
 }

@@ -196,7 +196,7 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 	}
 	for retries := 0; ; retries++ {
 		began := time.Now()
-		err := x.deps.BackUpBefore(ctx, key, cluster, revision)
+		err := x.attempt(ctx, key, cluster, revision)
 		x.mu.Lock()
 		switch {
 		case ctx.Err() != nil:
@@ -214,6 +214,29 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 			return
 		}
 	}
+}
+
+// sitePoll is the pause between the health calls to a site whose outage has interrupted a backup.
+const sitePoll = 2 * time.Second
+
+// attempt makes one attempt at a backup. A backup that could not reach a site behind an agent is repeated once the site
+// answers, because a short outage must not leave the site behind. Asking the site only after the failure would not be
+// enough: the outage may have just ended. If the outage lasts, the site goes offline, and its rollout cancels ctx.
+func (x *backups) attempt(ctx context.Context, key, cluster string, revision uint64) error {
+	err := x.deps.BackUpBefore(ctx, key, cluster, revision)
+	view, _ := x.deps.Inventory.Cluster(cluster)
+	code := model.CodeOf(err)
+	isUnreached := code == model.CodeClusterUnavailable || code == model.CodeClusterTimeout
+	if !isUnreached || view.Health.Agent == nil {
+		return err
+	}
+	for x.isAway(ctx, cluster) {
+		x.deps.ProbeSoon(cluster)
+		if !wait.For(ctx, sitePoll) {
+			return err
+		}
+	}
+	return x.deps.BackUpBefore(ctx, key, cluster, revision)
 }
 
 // readRestores returns, for each cluster in which a deployment's objects are being restored, which kinds of change must
@@ -246,7 +269,7 @@ func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *bac
 	attempt, cancel := wait.UntilStalledCause(ctx, leavingBackupStallTimeout, errors.New("it made no progress for "+rollout.FormatDuration(leavingBackupStallTimeout)))
 	defer cancel()
 	result := rollout.Backup{BeforeRevision: decision.BackupBeforeLeaving}
-	if err := x.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
+	if err := x.attempt(attempt, key, cluster, 0); err != nil {
 		result.Failure = err.Error()
 	}
 	x.mu.Lock()

@@ -162,20 +162,6 @@ var (
 // unanswered is the outcome of a call that has timed out.
 const unanswered = "gave no answer"
 
-// isAway reports whether a cluster is a site behind an agent and does not answer a health call either. It makes that
-// call itself, because the site's next regular probe may be a long time away.
-func (x *checks) isAway(ctx context.Context, cluster string) bool {
-	view, _ := x.deps.Inventory.Cluster(cluster)
-	client, isKnown := x.deps.Fleet.Client(cluster)
-	if view.Health.Agent == nil || !isKnown {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, x.cfg.CheckTimeout)
-	defer cancel()
-	_, err := client.Health(ctx)
-	return err != nil
-}
-
 // check calls a unit's check method once, and adds the result to state.
 func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(x.cfg.CheckInterval)

@@ -84,7 +84,8 @@ type Deps struct {
 	// objects that every site must get. The function may be nil.
 	AddDeliveries func(deployment string, units []model.UnitStatus)
 	// BackUpBefore backs up a deployment's objects in a cluster that is about to get a revision. The text of its error
-	// is visible even to users with only the viewer role. If the function is nil, no change waits for a backup.
+	// is visible even to users with only the viewer role, and its code says whether the cluster could be reached. If the
+	// function is nil, no change waits for a backup.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// BackUpFullVolume backs up a deployment's objects in a cluster where its volume was full, and returns the id of
 	// the backup. The function may be nil.

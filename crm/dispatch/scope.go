@@ -104,6 +104,20 @@ func (s *scope) mayCall(cluster string) bool {
 	return s.deps.Fleet.Concurrency(cluster) > 0 && s.deps.Gate.Allow(cluster) // asking for the client would read its kubeconfig
 }
 
+// isAway reports whether a cluster is a site behind an agent and does not answer a health call either. It makes that
+// call itself, because the site's next regular probe may be a long time away.
+func (s *scope) isAway(ctx context.Context, cluster string) bool {
+	view, _ := s.deps.Inventory.Cluster(cluster)
+	client, isKnown := s.deps.Fleet.Client(cluster)
+	if view.Health.Agent == nil || !isKnown {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.CheckTimeout)
+	defer cancel()
+	_, err := client.Health(ctx)
+	return err != nil
+}
+
 // reach returns the clients for a cluster, or the zero value if the cluster is unknown.
 func (s *scope) reach(cluster string) crm.ClusterAccess {
 	client, _ := s.deps.Fleet.Client(cluster)

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,7 +25,7 @@ const (
 // BackUpBeforeChange backs up a deployment's objects in a cluster that is about to get the given revision. Revision 0
 // means that the deployment is about to leave the cluster. It returns once a destination has the backup, or immediately
 // if the cluster has no objects. Objects that all clusters share need no backup when one cluster is left. The error
-// text is safe to show to users with the viewer role.
+// has the code of its cause, and a text that is safe to show to users with the viewer role.
 func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string, revision uint64) error {
 	if revision == 0 {
 		defer s.prepareLastRead(ctx, key, cluster)
@@ -42,7 +41,7 @@ func (s *Scheduler) BackUpBeforeChange(ctx context.Context, key, cluster string,
 		case model.CodeOf(err) != model.CodeThrottled:
 			s.failed.Inc()
 			s.deps.Archive.Logger.Warn("backup of objects before a change failed, will retry", "deployment", key, "cluster", cluster, "err", err)
-			return errors.New(withoutCluster(ViewerMessage(err), cluster) + s.uncollected(key, cluster, revision))
+			return &model.Error{Code: model.CodeOf(err), Message: withoutCluster(ViewerMessage(err), cluster) + s.uncollected(key, cluster, revision)}
 		}
 		wait.For(ctx, busyPause)
 	}
