@@ -139,6 +139,9 @@ func run(args []string, out io.Writer) (code int, err error) {
 		if plant == "" {
 			return code, nil
 		}
+		if ctx.Err() != nil {
+			return 1, errors.New("interrupted")
+		}
 		if code != foundCode {
 			return 1, fmt.Errorf("the planted fault %s was not found", plant)
 		}

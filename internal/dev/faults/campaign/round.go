@@ -125,7 +125,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	defer r.load.close()
 	begun := time.Now()
 	for time.Since(begun) < o.Duration {
-		if err := r.injectFaults(ctx); err != nil {
+		if err := r.injectFaults(ctx, begun.Add(o.Duration)); err != nil {
 			return r.result, err
 		}
 		if err := r.calm(ctx); err != nil {
@@ -150,8 +150,9 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 }
 
 // injectFaults injects several groups of faults, one group after another. A group has up to three simultaneous faults.
-func (r *round) injectFaults(ctx context.Context) error {
-	for range 3 + r.random.IntN(4) {
+// No group begins after until, because with outages alone the groups would outlast a short round by minutes.
+func (r *round) injectFaults(ctx context.Context, until time.Time) error {
+	for groups := 3 + r.random.IntN(4); groups > 0 && time.Now().Before(until); groups-- {
 		var names []string
 		var undo []func() error
 		var err error
