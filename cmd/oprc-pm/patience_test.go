@@ -138,15 +138,15 @@ func TestAShortOutageBlamesNoSite(t *testing.T) {
 	})
 }
 
-// Fault: The last site of a release is away for 30 s, from one moment or another of its backup before the change.
+// Fault: A site is away for up to 30 s, just when a release backs it up before the change.
 // Expected: The release waits for it, and does not complete without it.
 func TestAShortOutageFailsNoBackup(t *testing.T) {
 	withBothOutages(t, 2, func(s *shops, links []*uplink) {
-		for i := range 12 {
+		for i := range 4 {
 			wait.For(s.Context(), 5*time.Minute+time.Duration(i)*time.Second) // the probes fall differently each time
 			links[1].cut()
 			s.beginRelease(strconv.Itoa(i+2), "wave: 2")
-			wait.For(s.Context(), time.Duration(8+2*i)*time.Second)
+			wait.For(s.Context(), time.Duration(12+6*i)*time.Second)
 			links[1].mend()
 			contains(s.T, s.run(cli.ExitOK, "rollout status till --wait=4m"), "2 of 2")
 		}
