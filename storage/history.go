@@ -220,6 +220,7 @@ func (w *historyWatcher) Next(ctx context.Context) ([]Event, uint64, error) {
 func (w *historyWatcher) pick(batches []*Batch) []Event {
 	var events []Event
 	for _, batch := range batches {
+		events = slices.Grow(events, len(batch.Events))
 		for _, e := range batch.Events {
 			if w.opts.Wants(e) {
 				events = append(events, e)

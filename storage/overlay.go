@@ -2,7 +2,8 @@ package storage
 
 import (
 	"bytes"
-	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // Overlay is a transaction that keeps its writes in memory, on top of a view. Commands run on it as
@@ -11,14 +12,9 @@ type Overlay struct {
 	base Reader
 	// written holds the new values; nil stands for a deleted key.
 	written map[string][]byte
-	// order holds the keys of written, and its first sorted keys are in order. A dry run scans once
-	// for each deployment, so a scan must not walk all keys.
-	order  []string
-	sorted int
+	// order holds the keys of written. A dry run scans for each deployment, so a scan must not walk all keys.
+	order btree.Set[string]
 }
-
-// maxUnsorted is how many new keys a scan walks before it sorts all keys again.
-const maxUnsorted = 128
 
 // NewOverlay returns an overlay of base without writes.
 func NewOverlay(base Reader) *Overlay {
@@ -29,7 +25,7 @@ func NewOverlay(base Reader) *Overlay {
 func (o *Overlay) Put(key, value []byte) error {
 	name := string(key)
 	if _, known := o.written[name]; !known {
-		o.order = append(o.order, name)
+		o.order.Insert(name)
 	}
 	o.written[name] = value
 	return nil
@@ -87,23 +83,14 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 }
 
 // keys returns the keys that were written between start and end, in order.
-func (o *Overlay) keys(start, end []byte) []string {
-	if len(o.order)-o.sorted > maxUnsorted {
-		slices.Sort(o.order)
-		o.sorted = len(o.order)
-	}
-	from, _ := slices.BinarySearch(o.order[:o.sorted], string(start))
-	to := o.sorted
-	if end != nil {
-		to, _ = slices.BinarySearch(o.order[:o.sorted], string(end))
-	}
-	keys := slices.Clone(o.order[from:max(from, to)])
-	for _, key := range o.order[o.sorted:] {
-		if key >= string(start) && (end == nil || key < string(end)) {
-			keys = append(keys, key)
+func (o *Overlay) keys(start, end []byte) (keys []string) {
+	o.order.Ascend(string(start), func(key string) bool {
+		if end != nil && key >= string(end) {
+			return false
 		}
-	}
-	slices.Sort(keys)
+		keys = append(keys, key)
+		return true
+	})
 	return keys
 }
 

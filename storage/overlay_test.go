@@ -129,12 +129,12 @@ func TestOverlayPassesErrorsOn(t *testing.T) {
 	}
 }
 
-// TestOverlayWithManyKeys writes more keys than stay unsorted, with scans between the writes.
+// TestOverlayWithManyKeys writes more keys than fit into one node of the tree, with scans between the writes.
 func TestOverlayWithManyKeys(t *testing.T) {
 	t.Parallel()
 	o, random := NewOverlay(nil), rand.New(rand.NewPCG(1, 2))
-	key := func() string { return strconv.Itoa(random.IntN(6 * maxUnsorted)) }
-	for range 10 * maxUnsorted {
+	key := func() string { return strconv.Itoa(random.IntN(768)) }
+	for range 1280 {
 		if err := o.Put([]byte(key()), []byte("v")); err != nil {
 			t.Fatal(err)
 		}

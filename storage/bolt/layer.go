@@ -49,6 +49,15 @@ func (l *layer) get(key []byte) (value []byte, known bool) {
 	return l.pairs.Get(lookup(key))
 }
 
+// touches reports whether the layer changes a key from start up to end. A nil end has no limit.
+func (l *layer) touches(start, end []byte) (found bool) {
+	l.pairs.Ascend(lookup(start), func(key string, _ []byte) bool {
+		found = end == nil || key < lookup(end)
+		return false
+	})
+	return found
+}
+
 func (l *layer) set(key, value []byte) {
 	size := int64(len(key)+len(value)) + pairOverhead
 	l.written += size

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/bbolt"
 )
@@ -34,7 +35,8 @@ func (v *view) changed(key []byte) (value []byte, known bool) {
 }
 
 func (v *view) Scan(start, end []byte, fn func(key, value []byte) (bool, error)) error {
-	if len(v.layers) == 0 {
+	// Most scans are short and find nothing new. They need no cursors for the layers.
+	if !slices.ContainsFunc(v.layers, func(l *layer) bool { return l.touches(start, end) }) {
 		return scanBucket(v.bucket, start, end, fn)
 	}
 	m := newMerge(v.layers, v.bucket)

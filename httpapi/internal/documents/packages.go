@@ -62,7 +62,10 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 			return err
 		}
 	}
-	rq.WarnFunctionMistakes(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
+	hasMistakes := !manifest.HasNoFunctionMistakes(&pkg)
+	if hasMistakes || len(pkg.Deployments) > 0 {
+		rq.WarnFunctionMistakes(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
+	}
 	rq.WarnIneffective(pkg.Ineffective())
 	isDeployed := q.applyDeployments && len(pkg.Deployments) > 0 || mayBeDeployed(rq, pkg.Name)
 	if isDeployed {
@@ -93,7 +96,7 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	case len(deployments) > 0 && !q.namesApplyDeployments:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
-	if isDeployed || !manifest.HasNoFunctionMistakes(&pkg) {
+	if isDeployed || hasMistakes {
 		if err := checkPackageWrite(rq, &pkg, embedded, cmd, commands); err != nil {
 			return err
 		}
