@@ -11,6 +11,9 @@ type RecordQuery struct {
 	Environment string
 	// Status is a record's condition or phase, case-insensitive.
 	Status string
+	// First, if positive, is how many records from the start of the list are needed. The clusters that come after those
+	// records need not be asked.
+	First int
 }
 
 // RecordList holds the records of the CRMs that responded, sorted by cluster and id, and lists the

@@ -53,20 +53,42 @@ func (r *Relay) List(ctx context.Context, q model.RecordQuery) (model.RecordList
 	if err != nil {
 		return list, err
 	}
-	outcomes, err := askAll(ctx, r, names, func(ctx context.Context, name string, client crm.Client) ([]model.DeploymentRecord, error) {
-		return r.pages(ctx, name, client, q)
-	})
-	if err != nil {
-		return list, err
-	}
-	for _, o := range outcomes {
-		list.Records = append(list.Records, o.value...)
-		if o.err != nil {
-			list.Failed = append(list.Failed, *Failure(o.cluster, o.err))
+	likely := r.holders(names, q.First)
+	for _, round := range [][]string{names[:likely], names[likely:]} {
+		if len(round) == 0 || q.First > 0 && len(list.Records) >= q.First {
+			continue
+		}
+		outcomes, err := askAll(ctx, r, round, func(ctx context.Context, name string, client crm.Client) ([]model.DeploymentRecord, error) {
+			return r.pages(ctx, name, client, q)
+		})
+		if err != nil {
+			return list, err
+		}
+		for _, o := range outcomes {
+			list.Records = append(list.Records, o.value...)
+			if o.err != nil {
+				list.Failed = append(list.Failed, *Failure(o.cluster, o.err))
+			}
 		}
 	}
 	slices.SortFunc(list.Failed, func(a, b model.ClusterFailure) int { return cmp.Compare(a.Cluster, b.Cluster) })
 	return list, nil
+}
+
+// holders returns how many of the clusters, from the first on, should have so many records, going by the units that are
+// recorded there. The other clusters are asked only if these have fewer, and then all at once, so that a query waits
+// for clusters that hang at most twice.
+func (r *Relay) holders(clusters []string, records int) int {
+	if records <= 0 {
+		return len(clusters)
+	}
+	for i, name := range clusters {
+		view, _ := r.inventory.Cluster(name)
+		if records -= view.Units; records <= 0 {
+			return i + 1
+		}
+	}
+	return len(clusters)
 }
 
 // asked returns the clusters to query. Skipped clusters are added to failed.

@@ -156,6 +156,35 @@ func TestListReadsEveryPageOfEveryCluster(t *testing.T) {
 
 // A CRM whose own limit is below ours holds more than its first page; one that
 // holds no more than is recorded there is not asked again.
+// TestAPageAsksFewClusters: only the clusters of the first records are asked, unless they have fewer than is recorded.
+func TestAPageAsksFewClusters(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ first, held, wantAsked int }{
+		"the whole list":        {0, 2, 50},
+		"within one cluster":    {2, 2, 1},
+		"across clusters":       {5, 2, 3},
+		"fewer than recorded":   {5, 1, 50},
+		"more than all of them": {101, 2, 50},
+	} {
+		w := newWorld()
+		var asked atomic.Int64
+		for i := range 50 {
+			w.add(fmt.Sprintf("c%02d", i), &scripted{records: func(_ context.Context, filter crm.RecordFilter) ([]model.DeploymentRecord, error) {
+				if filter.Offset > 0 {
+					return nil, nil
+				}
+				asked.Add(1)
+				return []model.DeploymentRecord{{ID: "a"}, {ID: "b"}}[:c.held], nil
+			}})
+			w.views[i].Units = 2
+		}
+		list, err := New(w, w, DefaultConfig()).List(t.Context(), model.RecordQuery{First: c.first})
+		if got := int(asked.Load()); err != nil || got != c.wantAsked || len(list.Records) != got*c.held {
+			t.Errorf("%s: got %d records of %d clusters and error %v, want those of %d", name, len(list.Records), got, err, c.wantAsked)
+		}
+	}
+}
+
 func TestListGoesOnAfterAShortPage(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int64

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -61,6 +62,13 @@ func answerRecords(rq web.Request, q model.RecordQuery) error {
 	if err != nil {
 		return err
 	}
+	units, err := rq.VisibleUnits()
+	if err != nil {
+		return err
+	}
+	if limited && units == nil { // a tenant's page may lie anywhere in the whole list
+		q.First = min(offset, math.MaxInt-limit) + limit
+	}
 	list := model.RecordList{}
 	if rq.Node.Records != nil {
 		ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
@@ -68,10 +76,6 @@ func answerRecords(rq web.Request, q model.RecordQuery) error {
 		if list, err = rq.Node.Records.List(ctx, q); err != nil {
 			return err
 		}
-	}
-	units, err := rq.VisibleUnits()
-	if err != nil {
-		return err
 	}
 	if units != nil {
 		list.Records = slices.DeleteFunc(list.Records, func(r model.DeploymentRecord) bool { return !units[r.ID] && !units[r.DeploymentUnitID] })
