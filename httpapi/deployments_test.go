@@ -55,6 +55,29 @@ func TestDeploymentLifecycle(t *testing.T) {
 	a.must(a.do(call{"DELETE", deps + "/shop.L", "", nil}), 404)
 }
 
+// TestAllUnits: the list is in the order of the deployments, whether or not it fits into one chunk.
+func TestAllUnits(t *testing.T) {
+	t.Parallel()
+	for _, chunk := range []int{1, 1 << 20} {
+		a := start(t, options{config: func(c *httpapi.Config) { c.ListChunkBytes = chunk }})
+		if got := string(a.must(a.get("/api/v1/units"), 200).body); got != "[]\n" {
+			t.Errorf("got %q, want an empty list", got)
+		}
+		a.must(a.putPackage("shop"), 201)
+		a.putDeployment("bare", "shop", "edge-1")
+		var want []model.UnitStatus
+		for _, key := range []string{"cart", "cart-b", "till"} {
+			a.putDeployment(key, "shop", "edge-1", "edge-2")
+			units := []model.UnitStatus{unit(key+"-1", key, "edge-1", "", 1, model.UnitRunning), unit(key+"-2", key, "edge-2", "", 1, model.UnitPending)}
+			a.record(storage.RecordUnitStatus{Deployment: key, Generation: 1, Put: units})
+			want = append(want, units...)
+		}
+		if diff := cmp.Diff(decode[[]model.UnitStatus](t, a.must(a.get("/api/v1/units"), 200).body), want); diff != "" {
+			t.Errorf("chunks of %d bytes (-got +want):\n%s", chunk, diff)
+		}
+	}
+}
+
 func TestUnitsAndMappings(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

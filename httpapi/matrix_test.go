@@ -35,7 +35,7 @@ var leastRoles = map[model.Role][]string{
 	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact", "openTunnel"},
 	model.RoleViewer: {
 		"listPackages", "getPackage", "listVersions", "getVersion", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
-		"listDeploymentEvents", "listUnits", "listObjectBackups", "listObjectRestores", "listPublications", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
+		"listDeploymentEvents", "listUnits", "listAllUnits", "listObjectBackups", "listObjectRestores", "listPublications", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
 		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "listArtifacts", "getArtifactStatus", "getScript",

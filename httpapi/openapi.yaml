@@ -1800,6 +1800,26 @@ paths:
           $ref: '#/components/responses/E404'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/units:
+    get:
+      operationId: listAllUnits
+      tags: [deployments]
+      summary: "List the units of all deployments"
+      description: The list is in the order of the deployments' keys, and has no pages.
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: The units.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: '#/components/schemas/UnitStatus'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/units/{id}:
     delete:
       operationId: endUnit
@@ -1908,7 +1928,7 @@ paths:
       operationId: listRecords
       tags: [records]
       summary: "List deployment records"
-      description: A deployment record is a CRM's own report of a unit. The node queries the CRMs of all clusters in parallel.
+      description: A deployment record is a CRM's own report of a unit. The node queries the CRMs in parallel. The records are in the order of their clusters, so with `limit` it queries only as many clusters as it needs for the page.
       parameters:
         - $ref: '#/components/parameters/recordCluster'
         - $ref: '#/components/parameters/packageName'

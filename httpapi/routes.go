@@ -112,6 +112,7 @@ func fleetRoutes() []route {
 		{get, "/api/v1/class-runtimes/{id}", "getClassRuntime", fleet.GetRecord, access.Deployments, access.Read, access.ScopeOne, web.ForTenants | web.Relayed},
 		{get, "/api/v1/deployment-status/{id}", "getDeploymentStatus", fleet.DeploymentStatus, access.Deployments, access.Read, access.ScopeOne, web.ForTenants | web.Relayed},
 		{get, "/api/v1/topology", "getTopology", fleet.Topology, access.Deployments, access.Read, access.ScopeMany, web.ForTenants},
+		{get, "/api/v1/units", "listAllUnits", fleet.ListAllUnits, access.Deployments, access.Read, access.ScopeMany, web.ForTenants},
 		{get, "/api/v1/events", "listEvents", fleet.ListEvents, access.Deployments, access.Read, access.ScopeMany, web.ForTenants},
 
 		{get, "/api/v1/clusters", "listClusters", fleet.ListClusters, access.Clusters, access.Read, access.ScopeMany, web.ForTenants},

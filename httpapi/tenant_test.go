@@ -168,7 +168,7 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 			}
 		}
 	}
-	for _, path := range []string{"/api/v1/packages", "/api/v1/deployments", "/api/v1/classes", "/api/v1/functions", "/api/v1/runtime-states", "/api/v1/topology", "/api/v1/events", "/api/v1/events?cluster=east", "/api/v1/clusters/east/units"} {
+	for _, path := range []string{"/api/v1/packages", "/api/v1/deployments", "/api/v1/classes", "/api/v1/functions", "/api/v1/runtime-states", "/api/v1/topology", "/api/v1/events", "/api/v1/events?cluster=east", "/api/v1/clusters/east/units", "/api/v1/units"} {
 		if got := w.do(w.viewer[ownWord], "GET", path, "", 200); !strings.Contains(got, ownWord) {
 			t.Errorf("%s does not tell a viewer of his own: %s", path, got)
 		}

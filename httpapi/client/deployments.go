@@ -225,6 +225,11 @@ func (s Deployments) Units(ctx context.Context, key string, opts ...Option) iter
 	return listUnpaged[model.UnitStatus](ctx, s.c, read(nil, core.Deployments, key, "units"), opts)
 }
 
+// AllUnits returns the units of all deployments.
+func (s Deployments) AllUnits(ctx context.Context, opts ...Option) iter.Seq2[model.UnitStatus, error] {
+	return listUnpaged[model.UnitStatus](ctx, s.c, read(nil, core.Units), opts)
+}
+
 // Tree returns a deployment with its clusters, units and their parts, each with its state.
 func (s Deployments) Tree(ctx context.Context, key string, opts ...Option) (model.ResourceNode, error) {
 	k := read(nil, core.Deployments, key, "tree")

@@ -182,6 +182,7 @@ var operations = map[string]calls{
 	}},
 	"getPackageTree":     {func(ctx context.Context, c pm) error { return only(c.Packages.Tree(ctx, "x", fresh...)) }},
 	"getTrends":          {func(ctx context.Context, c pm) error { return only(c.Trends(ctx)) }},
+	"listAllUnits":       {func(ctx context.Context, c pm) error { return drain(c.Deployments.AllUnits(ctx, fresh...)) }},
 	"listUnits":          {func(ctx context.Context, c pm) error { return drain(c.Deployments.Units(ctx, "x", fresh...)) }},
 	"endUnit":            {func(ctx context.Context, c pm) error { return only(c.Deployments.EndUnit(ctx, "x", "y")) }},
 	"getClusterMappings": {func(ctx context.Context, c pm) error { return only(c.Deployments.CRMIDs(ctx, "x", fresh...)) }},

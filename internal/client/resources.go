@@ -24,6 +24,7 @@ const (
 	Members           = "members"
 	Events            = "events"
 	Revisions         = "revisions"
+	Units             = "units"
 	DeploymentRecords = "deployment-records"
 	ClassRuntimes     = "class-runtimes"
 )

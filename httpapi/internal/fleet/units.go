@@ -23,14 +23,7 @@ func ListUnits(rq web.Request, key string) error {
 			return err
 		}
 		found = doc != nil
-		body = append(body[:0], '[')
-		err = storage.ListUnits(r, key, func(_ storage.UnitRef, record []byte) (bool, error) {
-			if len(body) > 1 {
-				body = append(body, ",\n"...)
-			}
-			body = appendWithVerdict(body, record)
-			return true, nil
-		})
+		body, err = appendUnits(append(body[:0], '['), r, key)
 		body = append(body, ']')
 		return err
 	})
@@ -41,6 +34,32 @@ func ListUnits(rq web.Request, key string) error {
 		return model.Errorf(model.CodeNotFound, "deployment %q does not exist", key)
 	}
 	return rq.AnswerJSON(fasthttp.StatusOK, body)
+}
+
+// ListAllUnits returns the unit records of all deployments, in the order of the deployments' keys.
+func ListAllUnits(rq web.Request) error {
+	return rq.AnswerList(web.Listing{Unpaged: true, Scan: func(r storage.Reader, from string, visit storage.Visit) error {
+		var items []byte
+		return storage.ListDeployments(r, storage.DeploymentQuery{}, from, func(key string, _ []byte) (_ bool, err error) {
+			if items, err = appendUnits(items[:0], r, key); err != nil || len(items) == 0 {
+				return true, err
+			}
+			return visit(key, items)
+		})
+	}})
+}
+
+// appendUnits appends the unit records of a deployment as the items of a list.
+func appendUnits(body []byte, r storage.Reader, key string) ([]byte, error) {
+	start := len(body)
+	err := storage.ListUnits(r, key, func(_ storage.UnitRef, record []byte) (bool, error) {
+		if len(body) > start {
+			body = append(body, web.ItemSeparator...)
+		}
+		body = appendWithVerdict(body, record)
+		return true, nil
+	})
+	return body, err
 }
 
 // appendWithVerdict appends a stored unit record, with the added JSON field "verdict" from UnitStatus.Verdict. It

@@ -1,12 +1,14 @@
 package web
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"sync"
 	"time"
+
+	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/compress"
 	"github.com/oprc/oprc-pm/storage"
@@ -60,17 +62,18 @@ func (rq Request) AnswerList(l Listing) error {
 	if c.more {
 		rq.linkNext(c.last)
 	}
+	rq.Ctx.SetContentType(ContentTypeJSON)
 	if !c.overflow {
-		rq.Ctx.SetContentType(ContentTypeJSON)
 		rq.Ctx.Response.SetBody(append(body, ']', '\n'))
 		return nil
 	}
-	rq.Ctx.SetContentType(ContentTypeJSON)
-	return rq.AnswerStream(compress.Stream(rq.Ctx, &listStream{
-		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Authorization(), listing: l, unread: bytes.Clone(body), began: len(body) > len(`[`),
+	stream := &listStream{
+		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Authorization(), listing: l, began: len(body) > len(`[`),
 		opts: storage.ReadOptions{Consistency: storage.Stale, MinIndex: info.Index},
-		from: storage.After(c.copied), until: c.until(),
-	}))
+		from: storage.After(c.copied), until: c.until(), buffer: chunkBuffers.Get().(*[]byte),
+	}
+	stream.hold(append((*stream.buffer)[:0], body...))
+	return rq.AnswerStream(compress.Stream(rq.Ctx, stream))
 }
 
 // chunk collects the documents of a list that are held in memory at once.
@@ -181,6 +184,8 @@ type listStream struct {
 	listing Listing
 	opts    storage.ReadOptions
 
+	// buffer is an entry of chunkBuffers. It holds the part of the body that is being sent, of which unread is the rest.
+	buffer *[]byte
 	unread []byte
 	// from is where the next chunk begins. until is the last name of the page.
 	from, until string
@@ -189,21 +194,55 @@ type listStream struct {
 	ended bool
 }
 
+var _ fasthttp.BodyWriterTo = (*listStream)(nil)
+
+// Read implements io.Reader.
 func (l *listStream) Read(p []byte) (int, error) {
-	for len(l.unread) == 0 {
-		if l.ended {
-			return 0, io.EOF
-		}
-		if err := l.next(); err != nil {
-			// The status is already sent, so the only way to signal the error is to abort the body.
-			l.node.Logger.Warn("list broken off", "err", err)
-			return 0, err
-		}
+	if err := l.fill(); err != nil {
+		return 0, err
 	}
 	n := copy(p, l.unread)
 	l.unread = l.unread[n:]
 	return n, nil
 }
+
+// WriteTo implements io.WriterTo. It sends a whole chunk at a time. With Read, fasthttp would make a system call for
+// every 4 KiB.
+func (l *listStream) WriteTo(w io.Writer) (written int64, _ error) {
+	for {
+		if err := l.fill(); errors.Is(err, io.EOF) {
+			return written, nil
+		} else if err != nil {
+			return written, err
+		}
+		n, err := w.Write(l.unread)
+		l.unread, written = l.unread[n:], written+int64(n)
+		if err != nil {
+			return written, err
+		}
+	}
+}
+
+// SupportsBodyWriteTo implements fasthttp.BodyWriterTo.
+func (l *listStream) SupportsBodyWriteTo() bool { return true }
+
+// fill makes sure that there is something to send, or returns io.EOF.
+func (l *listStream) fill() error {
+	for len(l.unread) == 0 {
+		if l.ended {
+			return io.EOF
+		}
+		if err := l.next(); err != nil {
+			// The status is already sent, so the only way to signal the error is to abort the body.
+			l.node.Logger.Warn("list broken off", "err", err)
+			return err
+		}
+	}
+	return nil
+}
+
+// hold makes part, which was built in the buffer, the next bytes to send.
+func (l *listStream) hold(part []byte) { *l.buffer, l.unread = part, part }
 
 // next reads the next chunk into unread, and adds the closing bracket after the last chunk.
 func (l *listStream) next() error {
@@ -235,7 +274,7 @@ func (l *listStream) next() error {
 		return err
 	}
 	items := body[len(`[`):]
-	body = nil
+	body = (*l.buffer)[:0]
 	if l.began && len(items) > 0 {
 		body = append(body, ItemSeparator...)
 	}
@@ -247,9 +286,15 @@ func (l *listStream) next() error {
 		body = append(body, ']', '\n')
 		l.ended = true
 	}
-	l.unread = body
+	l.hold(body)
 	return nil
 }
 
 // Close is called by fasthttp when it is done with the body.
-func (l *listStream) Close() error { return nil }
+func (l *listStream) Close() error {
+	if l.buffer != nil {
+		chunkBuffers.Put(l.buffer)
+	}
+	l.buffer, l.unread, l.ended = nil, nil, true
+	return nil
+}
