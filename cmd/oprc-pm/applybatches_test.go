@@ -66,6 +66,37 @@ func TestTenThousandPackagesAreOneSet(t *testing.T) {
 	}
 }
 
+// Fault: apply --wait and get units made requests for each deployment.
+// Expected: They make a few, and still name every deployment.
+func TestManyDeploymentsTakeFewRequests(t *testing.T) {
+	t.Parallel()
+	const count = 150
+	var file strings.Builder
+	file.WriteString("name: p\nclasses: [{key: K}]\ndeployments:\n")
+	for i := range count {
+		fmt.Fprintf(&file, "- {key: d%d, class_key: K, target_envs: [oaas-%d]}\n", i, 1+i%2)
+	}
+	var requests atomic.Int64
+	run := commandsAt(t, startBetween(t, startNode(t), func(*http.Request, http.Handler) int {
+		requests.Add(1)
+		return 0
+	}))
+	for _, c := range []struct {
+		line, each   string
+		want, atMost int
+	}{
+		{"apply --wait=5m -f -", " RUNNING (", count, count / 3},
+		{"get units", "revision 1", count, 4},
+		{"get units --cluster oaas-2", "revision 1", count / 2, 4},
+		{"get units --cluster absent", "RUNNING", 0, 3},
+	} {
+		requests.Store(0)
+		if got := strings.Count(run(cli.ExitOK, file.String(), c.line), c.each); got != c.want || int(requests.Load()) > c.atMost {
+			t.Errorf("%s: got %d lines in %d requests, want %d in at most %d", c.line, got, requests.Load(), c.want, c.atMost)
+		}
+	}
+}
+
 // Fault: A deployment moves between two packages that are far apart in a large set, and the first drops its class.
 // Expected: Both go into one batch, so the move needs neither --take-over nor --force.
 func TestAMoveAcrossBatches(t *testing.T) {

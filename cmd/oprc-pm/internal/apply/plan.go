@@ -90,7 +90,9 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 		if err != nil {
 			return err
 		}
-		err = p.PrintReport(o.output, found, func() { p.printPlans(found, o.output == cli.OutputWide) })
+		p.Buffered(func() {
+			err = p.PrintReport(o.output, found, func() { p.printPlans(found, o.output == cli.OutputWide) })
+		})
 		return cmp.Or(err, cli.ExitIf(found.changed(), cli.ExitFailure))
 	})
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"os"
@@ -84,6 +85,16 @@ func (o *standardOutput) finish() error {
 		return fmt.Errorf("%w\nthat has not stopped the command", o.err)
 	}
 	return o.err
+}
+
+// Buffered calls report with a buffer before standard output, because a system call for each line would be a large part
+// of the cost of a long report. It must write nothing to standard error, which would overtake the report.
+func (p *Env) Buffered(report func()) {
+	out, buffer := p.Out, bufio.NewWriterSize(p.Out, 64<<10)
+	p.Out = buffer
+	report()
+	p.Out = out
+	_ = buffer.Flush() // standardOutput records write errors
 }
 
 // IsOutput reports whether a file name from the user means standard output: -, or another name of

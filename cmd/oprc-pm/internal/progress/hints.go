@@ -47,6 +47,9 @@ func (h *Hints) Next() (client.Change, error) {
 	return change, err
 }
 
+// EndsEntry reports whether change, which Next has just returned, is the last one of its log entry.
+func (h *Hints) EndsEntry(change client.Change) bool { return h.stream.Position() >= change.Index }
+
 // Close ends the watch.
 func (h *Hints) Close() {
 	h.silence.Stop()

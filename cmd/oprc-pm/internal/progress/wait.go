@@ -6,14 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -156,60 +153,6 @@ func (r *rollout) settle(ctx context.Context) (isOver bool, outcome error) {
 	return final || err != nil, err
 }
 
-// look reads the current state; the stream continues from there.
-func (r *rollout) look(ctx context.Context) error {
-	fresh := url.Values{"min_index": {strconv.FormatUint(r.since, 10)}}
-	r.exclude(func(string) bool { return true }) // they may be gone by now
-	clear(r.groups)
-	for i, key := range r.order {
-		raw, meta, err := r.c.GetRaw(ctx, client.APIPath(client.Deployments, key), fresh)
-		if err != nil {
-			return fmt.Errorf("wait for deployment/%s: %w", key, err)
-		}
-		if i == 0 {
-			r.since = max(r.since, meta.Index)
-		}
-		var d model.Deployment
-		if err := json.Unmarshal(raw, &d); err != nil {
-			return fmt.Errorf("decode deployment/%s: %w", key, err)
-		}
-		r.note(d)
-		if err := r.lookAtUnits(ctx, key, fresh); err != nil {
-			return err
-		}
-	}
-	for _, key := range slices.Clone(r.order) {
-		if err := r.lookAtGroup(ctx, key, r.since); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// note takes a deployment that was just read.
-func (r *rollout) note(d model.Deployment) {
-	r.deployments[d.Key], r.touched = d, append(r.touched, d.Key)
-	if _, looked := r.before[d.Key]; !looked {
-		r.before[d.Key] = model.RolloutStatus{}
-		if revisiontext.RolloutOver(d) {
-			r.before[d.Key] = *d.RolloutStatus
-		}
-	}
-}
-
-func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values) error {
-	units, err := client.ListAll[model.UnitStatus](ctx, r.c, client.APIPath(client.Deployments, key, "units"), fresh)
-	if err != nil {
-		return fmt.Errorf("wait for deployment/%s: %w", key, err)
-	}
-	r.units[key], r.touched = map[string]model.UnitStatus{}, append(r.touched, key)
-	for _, u := range units {
-		r.units[key][u.Cluster+"/"+u.ID] = u
-		r.secrets.note(u)
-	}
-	return nil
-}
-
 // follow processes changes until the outcome is known. lastRead is how long look has taken.
 func (r *rollout) follow(ctx context.Context, lastRead time.Duration) error {
 	stream := WatchHints(ctx, r.c, r.since, lastRead, storage.KindDeployment, storage.KindUnit)
@@ -221,6 +164,16 @@ func (r *rollout) follow(ctx context.Context, lastRead time.Duration) error {
 		if err := r.resting(ctx); err != nil {
 			return err
 		}
+		if err := r.takeEntry(ctx, stream); err != nil {
+			return err
+		}
+	}
+}
+
+// takeEntry takes all changes of the next log entry. One entry may change a thousand units of a deployment, and a review
+// after each of them would cost the square of that.
+func (r *rollout) takeEntry(ctx context.Context, stream *Hints) error {
+	for {
 		change, err := stream.Next()
 		if err != nil {
 			return err
@@ -234,6 +187,9 @@ func (r *rollout) follow(ctx context.Context, lastRead time.Duration) error {
 			return err
 		}
 		r.since = change.Index
+		if stream.EndsEntry(change) {
+			return nil
+		}
 	}
 }
 
@@ -288,7 +244,8 @@ func (e *moduleError) Error() string {
 // review shows what has changed, and returns the outcome.
 func (r *rollout) review() (done bool, err error) {
 	r.show()
-	for _, key := range r.touched {
+	slices.Sort(r.touched)
+	for _, key := range slices.Compact(r.touched) {
 		delete(r.coming, key)
 		delete(r.failing, key)
 		if passed, err := r.outcomeOf(key); err != nil {

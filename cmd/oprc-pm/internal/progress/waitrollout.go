@@ -181,6 +181,10 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	if !applied.Repackaged || !takesPart(r.deployments[key]) {
 		return true, nil
 	}
+	// A deployment is stored after its package, so a status that has seen the one has seen the other.
+	if d := r.deployments[key]; applied.Changed && d.ObservedGeneration >= applied.Generation && unplanned(d) == "" {
+		return true, nil
+	}
 	planned, err := plans.Get(ctx, r.c, key)
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.IsNotFound(err) {
 		return false, fmt.Errorf("plan deployment/%s: %w", key, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 
@@ -25,18 +26,23 @@ type UnitFacts struct {
 	// fresh holds the consistency that the user has asked for.
 	fresh    url.Values
 	clusters map[string]model.ClusterInfo
+	// cluster is the one cluster whose units are listed, or "". alwaysImages keeps the images even in a long table.
+	cluster      string
+	alwaysImages bool
+	// rollouts holds the rollouts of all deployments of a long table, whose rows then cost no request. Otherwise it is nil.
+	rollouts map[string]*model.RolloutStatus
 	// The other fields are about the deployment of the last unit. status is read only once a unit lacks the newest revision.
 	key       string
 	revisions []model.Revision
 	status    *model.RolloutStatus
 }
 
-// NewUnitFacts returns facts that are read when they are needed. fresh may hold a consistency.
-func NewUnitFacts(c *client.Client, fresh url.Values) *UnitFacts {
-	return &UnitFacts{c: c, fresh: fresh}
+// NewUnitFacts returns facts that are read when they are needed. fresh may hold a consistency, and cluster may be "".
+func NewUnitFacts(c *client.Client, fresh url.Values, cluster string, alwaysImages bool) *UnitFacts {
+	return &UnitFacts{c: c, fresh: fresh, cluster: cluster, alwaysImages: alwaysImages}
 }
 
-// maxVersions is the number of units up to which RowsIn reads their versions. Each one costs a request.
+// maxVersions is the number of deployments up to which a table shows their images. Each one costs a request.
 const maxVersions = 50
 
 // RowsIn returns the rows for the units of one cluster.
@@ -63,20 +69,48 @@ func (f *UnitFacts) AddTo(ctx context.Context, units []json.RawMessage) error {
 			}
 		}
 	}
+	parsed, deployments := make([]model.UnitStatus, len(units)), map[string]bool{}
 	for i, raw := range units {
-		u, err := model.ParseUnit(raw)
-		if err == nil {
-			units[i], err = json.Marshal(f.rowOf(ctx, u))
-		}
-		if err != nil {
+		var err error
+		if parsed[i], err = model.ParseUnit(raw); err != nil {
 			return fmt.Errorf("decode unit: %w", err)
+		}
+		deployments[parsed[i].DeploymentKey] = true
+	}
+	if len(deployments) > maxVersions && !f.alwaysImages && f.rollouts == nil {
+		f.readRollouts(ctx)
+	}
+	for i, u := range parsed {
+		var err error
+		if units[i], err = json.Marshal(f.rowOf(ctx, u)); err != nil {
+			return fmt.Errorf("encode unit: %w", err)
 		}
 	}
 	return nil
 }
 
+func (f *UnitFacts) readRollouts(ctx context.Context) {
+	query := url.Values{}
+	maps.Copy(query, f.fresh)
+	if f.cluster != "" {
+		query.Set("cluster", f.cluster)
+	}
+	f.rollouts, f.revisions = map[string]*model.RolloutStatus{}, nil
+	_, _ = f.c.EachPage(ctx, client.APIPath(client.Deployments), query, 0, func(part client.List) error {
+		for _, raw := range part.Items {
+			var d model.Deployment
+			if json.Unmarshal(raw, &d) == nil {
+				f.rollouts[d.Key] = d.RolloutStatus
+			}
+		}
+		return nil
+	})
+}
+
 func (f *UnitFacts) rowOf(ctx context.Context, u model.UnitStatus) UnitRow {
-	if f.key != u.DeploymentKey {
+	if f.rollouts != nil {
+		f.status = f.rollouts[u.DeploymentKey]
+	} else if f.key != u.DeploymentKey {
 		f.key, f.status = u.DeploymentKey, nil
 		f.revisions, _ = client.ListAll[model.Revision](ctx, f.c, client.APIPath(client.Deployments, f.key, "revisions"), f.fresh)
 	}

@@ -46,6 +46,9 @@ Records (older name: runtimes) are what the clusters themselves report as runnin
 every cluster is queried. A cluster that does not respond is named on stderr, and the
 others are still listed.
 
+A table with the units of more than 50 deployments names their revisions, but not their
+images, which cost a request for each deployment. -o wide always has the images.
+
 --project shows only what is in that project. Clusters and members are in none, and are
 always shown. OPRC_PROJECT does not filter.
 
@@ -157,7 +160,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	list := &Listing{Env: p.Env, Kind: g.kind, Output: o.output, single: alone && len(g.names) == 1, titled: o.noHeaders}
 	g.withPackage = g.kind.Collection == client.Functions && o.output == cli.OutputWide
 	first, count, recap := true, 0, new(sitetext.Recap)
-	facts := revisiontext.NewUnitFacts(c, pick(query, "consistency"))
+	facts := revisiontext.NewUnitFacts(c, pick(query, "consistency"), query.Get("env"), o.output == cli.OutputWide)
 	isTable, notes := o.output == cli.OutputTable || o.output == cli.OutputWide, revisiontext.NewNotes()
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
