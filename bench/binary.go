@@ -15,9 +15,6 @@ type BinaryOptions struct{}
 // Validate implements Experiment.
 func (BinaryOptions) Validate() error { return nil }
 
-// BinaryGoal is the promised maximum size of the executable, in megabytes.
-const BinaryGoal = 60
-
 // Describe implements Experiment.
 func (BinaryOptions) Describe() Run { return Run{Name: "binary"} }
 
@@ -27,7 +24,7 @@ func (BinaryOptions) Measure(_ context.Context, x *Trial) error {
 	if err != nil {
 		return fmt.Errorf("look at the executable: %w", err)
 	}
-	x.AddFigure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB", Most: Bound(BinaryGoal)})
+	x.AddFigure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB"})
 	static, why, err := staticallyLinked(x.Host.Executable)
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ var experiments = []struct {
 	{"scale", SmokeScaleOptions(), DefaultScaleOptions(), []string{
 		"time of a page, large over small", "time of a page by tag, large over small", "puts, huge over small",
 	}},
+	{"many packages", SmokeManyPackagesOptions(), DefaultManyPackagesOptions(), []string{ManyPackagesFigure}},
 	{"reads under writes", SmokeReadsOptions(), DefaultReadsOptions(), []string{"p99 of a get, under puts over alone"}},
 	{"mixed load", SmokeMixedOptions(), DefaultMixedOptions(), []string{
 		"operations, over those of etcd", "p99 of a get, over that of etcd", "operations while deployments are rolled out, over those without",

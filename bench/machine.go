@@ -73,9 +73,9 @@ func filesystemIn(mounts, dir string) string {
 	return kind
 }
 
-// selfCPU returns the CPU time of this process, with a resolution of 10 ms. It returns 0 except on
+// SelfCPU returns the CPU time of this process, with a resolution of 10 ms. It returns 0 except on
 // Linux.
-func selfCPU() time.Duration {
+func SelfCPU() time.Duration {
 	cpu, _ := readCPU(os.Getpid()) // It is 0 after an error.
 	return cpu
 }

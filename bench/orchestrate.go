@@ -60,7 +60,7 @@ func (o OrchestrateOptions) Validate() error {
 		err = errors.New("limit and quiet must be positive, settle and time to running not negative")
 	}
 	return cmp.Or(
-		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of clusters", o.Clusters, 1, 9999),
+		CheckRange("number of nodes", o.Nodes, 1, 9), CheckRange("number of clusters", o.Clusters, 1, 10_000),
 		CheckRange("number of deployments", o.Deployments, 1, 1_000_000), CheckRange("number of units of each deployment", o.UnitsEach, 1, o.Clusters),
 		CheckRange("number of turns", o.PlanTurns, 1, 1000), err, o.Plan.Validate())
 }
@@ -143,7 +143,7 @@ func (x *Trial) StartOrchestration(ctx context.Context, o OrchestrateOptions) (*
 	if err != nil {
 		return nil, err
 	}
-	b, own := &Orchestration{Trial: x, Options: o, Farm: farm, Local: local, Secrets: secrets}, selfCPU()
+	b, own := &Orchestration{Trial: x, Options: o, Farm: farm, Local: local, Secrets: secrets}, SelfCPU()
 	x.AtEnd(func() error {
 		b.reportShares(own)
 		return nil

@@ -62,6 +62,12 @@ const (
 	ScalePutGoal  = 0.8
 )
 
+// ScaleEtcdGoal is the promised ratio to the puts of an etcd with as many packages, and ScaleEtcdFigure names that ratio.
+const (
+	ScaleEtcdGoal   = 1
+	ScaleEtcdFigure = "puts, huge, over those of etcd"
+)
+
 // Describe implements Experiment.
 func (o ScaleOptions) Describe() Run {
 	return newRun("scale, "+CountText(max(o.Large, o.Huge), "package"), o.Puts, o.Turns,
@@ -84,8 +90,9 @@ func (o ScaleOptions) Measure(ctx context.Context, x *Trial) error {
 			return err
 		}
 	}
+	var rates []float64
 	if o.Huge > 0 {
-		if err := o.puts(ctx, x, few, many); err != nil {
+		if rates, err = o.puts(ctx, x, few, many); err != nil {
 			return err
 		}
 	}
@@ -96,11 +103,11 @@ func (o ScaleOptions) Measure(ctx context.Context, x *Trial) error {
 	if err := errors.Join(few.Close(), many.Close()); err != nil {
 		return err
 	}
-	return o.etcdPuts(ctx, x)
+	return o.etcdPuts(ctx, x, rates)
 }
 
-// etcdPuts compares the puts of two etcds.
-func (o ScaleOptions) etcdPuts(ctx context.Context, x *Trial) error {
+// etcdPuts compares the puts of two etcds with each other, and those of the huge one with ours.
+func (o ScaleOptions) etcdPuts(ctx context.Context, x *Trial, ours []float64) error {
 	var sides []*recorder
 	for _, documents := range []int{o.Small, o.Huge} {
 		etcd, err := x.startEtcdFilled(ctx, 1, documents, o.Bytes, mostChanges(o.Puts, o.Turns))
@@ -114,6 +121,7 @@ func (o ScaleOptions) etcdPuts(ctx context.Context, x *Trial) error {
 	}
 	x.AddMedian(Figure{Name: "puts, huge over small" + OfEtcd, Unit: "×"}, Ratios(sides[1].rates(), sides[0].rates()))
 	x.AddMedian(Figure{Name: "puts, huge" + OfEtcd, Unit: "/s"}, sides[1].rates())
+	x.AddMedian(Figure{Name: ScaleEtcdFigure, Unit: "×", Least: Bound(ScaleEtcdGoal)}, Ratios(ours, sides[1].rates()))
 	return nil
 }
 
@@ -142,20 +150,20 @@ func (o ScaleOptions) lists(ctx context.Context, x *Trial, few, many *plane) err
 	return nil
 }
 
-// puts compares puts.
-func (o ScaleOptions) puts(ctx context.Context, x *Trial, few, many *plane) error {
+// puts compares puts, and returns the rates with many packages.
+func (o ScaleOptions) puts(ctx context.Context, x *Trial, few, many *plane) ([]float64, error) {
 	if err := many.fill(ctx, o.Huge); err != nil {
-		return err
+		return nil, err
 	}
 	small := x.record(few.puts("put, "+CountText(few.stored, "package"), o.Puts.Clients), o.Puts)
 	huge := x.record(many.puts("put, "+CountText(many.stored, "package"), o.Puts.Clients), o.Puts)
 	if err := takeTurns(ctx, o.Turns, small, huge); err != nil {
-		return err
+		return nil, err
 	}
 	x.AddMedian(Figure{
 		Name: "puts, huge over small", Unit: "×", Least: Bound(ScalePutGoal),
 		Note: fmt.Sprintf("any package, with %d and with %d stored", many.stored, few.stored),
 	}, Ratios(huge.rates(), small.rates()))
 	x.AddMedian(Figure{Name: "puts, huge", Unit: "/s"}, huge.rates())
-	return nil
+	return huge.rates(), nil
 }

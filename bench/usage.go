@@ -52,7 +52,7 @@ type processSample struct {
 // sampleUsage reads the usage of the given processes and of this one. It omits a process whose
 // usage cannot be read, because it has exited or the system is not Linux.
 func sampleUsage(processes []Process) usageSample {
-	sample := usageSample{self: selfCPU()}
+	sample := usageSample{self: SelfCPU()}
 	for _, p := range processes {
 		s := processSample{name: p.Name}
 		var cpuErr, memErr error

@@ -36,11 +36,13 @@ var experiments = []struct {
 	{"shops", smokeShops(true), suiteShops(true), []string{shopsTime, shopsCPU, shopsFirst, shopsMemory, shopsNew, shopsRollback}},
 	{"direct shops", smokeShops(false), suiteShops(false), []string{shopsTime, shopsKilled}},
 	{"cost of shops", smokeShopsCost(), suiteShopsCost(), []string{shopsCost}},
+	{"sites", smokeSites(), suiteSites(), []string{sitesMemory}},
 	{"starved leader", smokeStarved(), suiteStarved(), []string{starvedFound}},
 	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
 	{"sales", smokeSales(), suiteSales(), []string{salesCPU, salesBytes, salesMemory}},
 	{"prices", smokePrices(), suitePrices(), []string{pricesTime, pricesMemory}},
 	{"changes", smokeChanges(), suiteChanges(), []string{changesDelay, changesCPU, changesCost}},
+	{"width", smokeWidth(), suiteWidth(), []string{widthWorst}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 }
 

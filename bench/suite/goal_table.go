@@ -137,6 +137,10 @@ func fleetGoals() []goalRow {
 			atMost("a rollback meanwhile", 3, "× at rest", ofFigure("shops", shopsRollback)))},
 		{"the same, connected directly", "12 × at 100 sites; a new leader goes on", shops("direct shops",
 			atMost("with a killed leader", 1.25, "× without", ofFigure("direct shops", shopsKilled)))},
+		{"1 node, one class at 10,000 sites with agents", "no false alarm; 8 GiB", []goalPart{
+			atMost("failed rollouts and Unhealthy clusters", 0, "times", ofFigure("sites", shopsFaults)).shownWith("with %s", ofFigure("sites", sitesSimulated)),
+			atMost("memory", sitesMemoryGoal, "MiB", ofFigure("sites", sitesMemory)).shownWith("in proportion to %s", ofFigure("sites", sitesSimulated)),
+		}},
 		{"a release by a leader with a tenth of a processor, 300 sites", "no site is blamed, and the alert fires", []goalPart{
 			atMost("rollbacks, moves and failures", 0, "times", ofFigure("starved leader", starvedHarm)),
 			atLeast("lag", 0.3, "s/s", ofFigure("starved leader", starvedLag)),
@@ -164,6 +168,9 @@ func fleetGoals() []goalRow {
 			atMost("a new deployment while 200 sites are backed up", 1.5, "× at rest", ofFigure("backups", backupDelay)),
 		}},
 		{"CPU for a package with 1,000 classes and deployments", "13 × with 100", []goalPart{command("apply"), command("plan"), command("diff")}},
+		{"commands, routes and the Go client, with 10,000 packages or 1,000 sites", "13 × with a tenth", []goalPart{
+			atMost("", widthGoal, "× of a tenth", ofFigure("width", widthWorst)),
+		}},
 	}
 }
 
@@ -173,19 +180,19 @@ func storeGoals() []goalRow {
 	put := func(nodes, clients int) string { return suiteRun("put", nodes, clients) }
 	get := func(nodes int) string { return suiteRun("get", nodes, manyClients) }
 	return []goalRow{
-		{"put, 3 nodes, at the leader", "1.5 × etcd of 3", []goalPart{
-			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(3, manyClients), leader, bench.EtcdName)).boundBy(boundPut),
+		{"put, 3 nodes, at the leader", "2 × etcd of 3; 1.5 × with 256 clients", []goalPart{
+			atLeast("64 clients", 2, "× etcd", ofRatio(put(3, manyClients), leader, bench.EtcdName)).boundBy(boundPut),
 			atLeast("256 clients", 1.5, "× etcd", ofRatio(put(3, maxSuiteClients), leader, bench.EtcdName)).boundBy(boundPut),
 		}},
 		{"put, 3 nodes, 1 client: median latency", "1.1 × etcd", []goalPart{
 			atMost("", 1.1, "× etcd", ofMedianLatency(put(3, aloneClients), leader, bench.EtcdName)),
 		}},
-		{"put, 3 nodes, through a follower", "0.8 × through the leader", []goalPart{
-			atLeast("64 clients", 0.8, "× leader", ofRatio(put(3, manyClients), follower, leader)).shownWith("etcd %s; %s, etcd %s",
+		{"put, 3 nodes, through a follower", "0.9 × through the leader", []goalPart{
+			atLeast("64 clients", 0.9, "× leader", ofRatio(put(3, manyClients), follower, leader)).shownWith("etcd %s; %s, etcd %s",
 				ofRatio(put(3, manyClients), follower+bench.OfEtcd, bench.EtcdName), ofRate(put(3, manyClients), follower), ofRate(put(3, manyClients), follower+bench.OfEtcd)),
 		}},
-		{"put, 1 node", "1.5 × etcd of 1", []goalPart{
-			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(1, manyClients), leader, bench.EtcdName)).boundBy(boundPut).
+		{"put, 1 node", "1.6 × etcd of 1; 1.5 × with 256 clients", []goalPart{
+			atLeast("64 clients", 1.6, "× etcd", ofRatio(put(1, manyClients), leader, bench.EtcdName)).boundBy(boundPut).
 				shownWith("%s, etcd %s", ofRate(put(1, manyClients), leader), ofRate(put(1, manyClients), bench.EtcdName)),
 			atLeast("256 clients", 1.5, "× etcd", ofRatio(put(1, maxSuiteClients), leader, bench.EtcdName)).boundBy(boundPut),
 		}},
@@ -211,8 +218,12 @@ func storeGoals() []goalRow {
 			atMost("without a filter", bench.ScaleListGoal, "× of 1,000", ofFigure("scale", "time of a page, large over small")),
 			atMost("with a tag filter", bench.ScaleListGoal, "× of 1,000", ofFigure("scale", "time of a page by tag, large over small")),
 		}},
-		{"put with 1,000,000 documents stored", "0.8 × with 1,000 stored", []goalPart{
-			atLeast("", bench.ScalePutGoal, "× of 1,000", ofFigure("scale", "puts, huge over small")).boundBy(boundHuge).
+		{"put, 3 nodes, with 200,000 documents stored", "1.6 × etcd of 3", []goalPart{
+			atLeast("", bench.ManyPackagesGoal, "× etcd", ofFigure("many packages", bench.ManyPackagesFigure)).boundBy(boundHuge).withEtcd("many packages", "puts"),
+		}},
+		{"put with 1,000,000 documents stored", "as many as etcd; 0.8 × with 1,000 stored", []goalPart{
+			atLeast("against etcd", bench.ScaleEtcdGoal, "× etcd", ofFigure("scale", bench.ScaleEtcdFigure)).boundBy(boundHuge),
+			atLeast("against few", bench.ScalePutGoal, "× of 1,000", ofFigure("scale", "puts, huge over small")).boundBy(boundHuge).
 				withEtcdRatio("scale", "puts, huge over small", "puts, huge"),
 		}},
 		{"memory, 100,000 documents of 2 KiB", "256 MiB resident per node, without page cache", []goalPart{
@@ -239,9 +250,8 @@ func storeGoals() []goalRow {
 				withEtcd("idle", "CPU of the busiest node"),
 			atMost("memory", bench.IdleMemoryGoal, "MiB", ofFigure("idle", "memory of the largest node")),
 		}},
-		{"binary", "one static file of 60 MB", []goalPart{
-			atMost("size", bench.BinaryGoal, "MB", ofFigure("binary", "size of the executable")),
-			atLeast("static", 1, bench.UnitYesNo, ofFigure("binary", "statically linked")),
+		{"binary", "one static file", []goalPart{
+			atLeast("static", 1, bench.UnitYesNo, ofFigure("binary", "statically linked")).shownWith("%s", ofFigure("binary", "size of the executable")),
 		}},
 	}
 }

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/bench"
@@ -96,12 +93,8 @@ func runPackageCommands(ctx context.Context, x *bench.Trial, classes, repeats in
 		}
 		cpu, _, err := bench.CPUSeconds(b.Local.Processes(), func() error {
 			for range runs {
-				cmd := exec.CommandContext(ctx, x.Host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.Addr()}, command.args...)...)
-				var messages strings.Builder
-				cmd.Env, cmd.Stderr = append(slices.Clone(x.Host.Env), "HOME="+x.Dir), &messages
-				// A failure has the same exit code as a difference, but it comes with a message.
-				if err := cmd.Run(); cmd.ProcessState.ExitCode() != command.exitCode || err != nil && messages.Len() > 0 {
-					return fmt.Errorf("%s: %w: %s", command.name, bench.ExitError(err), bench.Excerpt([]byte(messages.String())))
+				if _, err := b.command(ctx, command.exitCode, append([]string{command.name, "-f", file}, command.args...)...); err != nil {
+					return err
 				}
 			}
 			return nil

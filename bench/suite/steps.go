@@ -61,13 +61,16 @@ func suiteSteps() []suiteStep {
 		experimentStep("shops", 600, 10, suiteShops(true), smokeShops(true)),
 		experimentStep("shops-direct", 700, 10, suiteShops(false), smokeShops(false)),
 		experimentStep("shops-cost", 140, 4, suiteShopsCost(), smokeShopsCost()),
+		experimentStep("sites", 160, 4, suiteSites(), smokeSites()),
 		experimentStep("starved", 550, 30, suiteStarved(), smokeStarved()),
 		experimentStep("backups", 190, 6, suiteObjectBackups(), smokeObjectBackups()),
 		experimentStep("sales", 700, 4, suiteSales(), smokeSales()),
 		experimentStep("prices", 300, 4, suitePrices(), smokePrices()),
 		experimentStep("changes", 1200, 10, suiteChanges(), smokeChanges()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
+		{name: "width", seconds: 420, smokeSeconds: 15, run: widthStep},
 		experimentStep("binary", 1, 1, bench.BinaryOptions{}, bench.BinaryOptions{}),
+		experimentStep("many", 180, 5, bench.DefaultManyPackagesOptions(), bench.SmokeManyPackagesOptions()),
 		experimentStep("scale", 235, 5, puts, smokePuts),
 	}
 }

@@ -23,6 +23,8 @@ type Options struct {
 	// Documents is the number of documents to read and write, and DocumentBytes the size of each.
 	Documents     int
 	DocumentBytes int
+	// Seed decides the documents of the step width; 0 draws a new one.
+	Seed uint64
 	// Smoke makes the experiments small, too.
 	Smoke bool
 }

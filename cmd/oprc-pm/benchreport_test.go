@@ -50,7 +50,7 @@ func TestBenchSuite(t *testing.T) {
 	if want := "oprc-pm bench suite --smoke --only binary"; report.Command != want {
 		t.Errorf("command: got %q, want %q", report.Command, want)
 	}
-	if len(report.Runs) != 1 || len(report.Failures) != 0 || len(report.Goals) != 2 { // only the targets of that step
+	if len(report.Runs) != 1 || len(report.Failures) != 0 || len(report.Goals) != 1 { // only the targets of that step
 		t.Errorf("got %d runs, failures %v, %d promises", len(report.Runs), report.Failures, len(report.Goals))
 	}
 	if _, err := os.Stat(filepath.Join(dir, "latest.html")); err != nil {

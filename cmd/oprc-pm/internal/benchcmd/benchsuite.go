@@ -13,6 +13,7 @@ func (p commands) benchSuiteCommand() *cobra.Command {
 	var flags benchFlags
 	var smoke bool
 	var only []string
+	var seed uint64
 	cmd := &cobra.Command{
 		Use:   "suite",
 		Short: "Measure all of the project's performance targets",
@@ -36,7 +37,7 @@ Steps: ` + strings.Join(suite.Steps(), ", ") + `.`,
 			if smoke {
 				o = suite.SmokeOptions()
 			}
-			o.Only = only
+			o.Only, o.Seed = only, seed
 			if err := p.prepareBench(&flags, o); err != nil {
 				return err
 			}
@@ -46,6 +47,7 @@ Steps: ` + strings.Join(suite.Steps(), ", ") + `.`,
 	}
 	cmd.Flags().BoolVar(&smoke, "smoke", false, "check that everything works, in about two minutes; the results are not meaningful")
 	cmd.Flags().StringSliceVar(&only, "only", nil, "the steps to measure: "+strings.Join(suite.Steps(), ", "))
+	cmd.Flags().Uint64Var(&seed, "seed", 0, "the seed for the documents of the step width; 0 draws a new one")
 	p.benchOutputFlags(cmd, &flags, "")
 	return cmd
 }
