@@ -93,7 +93,7 @@ specification: ## check each requirement of internal/dev/testproc/specification_
 BENCHFLAGS ?=
 
 .PHONY: bench
-bench: build bench-etcd ## measure the targets for speed: 100 minutes, a table and bench/results/latest.html
+bench: build bench-etcd ## measure the targets for speed: 110 minutes, a table and bench/results/latest.html
 	@$(BIN) bench suite --out bench/results/latest.json $(BENCHFLAGS)
 
 .PHONY: bench-smoke

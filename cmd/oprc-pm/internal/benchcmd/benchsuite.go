@@ -21,7 +21,7 @@ func (p commands) benchSuiteCommand() *cobra.Command {
 It measures writes and reads against an etcd of the same size and a plain HTTP server.
 It also measures a control plane that grows, is watched, loses its leader, restarts, or
 is idle, and one that drives large fleets and large packages. Then it prints each of the
-project's targets next to the measured value. All steps together take about 100 minutes
+project's targets next to the measured value. All steps together take about 110 minutes
 on two processors.
 
 If a step fails, the other steps still run, and the suite fails at the end. A slow
