@@ -90,6 +90,23 @@ func (c *Client) ActOnCluster(ctx context.Context, name, action string, o WriteO
 	return c.write(ctx, http.MethodPost, APIPath(Clusters, name, action), nil, o)
 }
 
+// EachUnitChunk is EachUnpagedChunk for the units of all deployments in a cluster, or in all clusters if the name is empty.
+// A cluster that does not exist has no units.
+func (c *Client) EachUnitChunk(ctx context.Context, cluster string, query url.Values, fn func(List) error) error {
+	if cluster == "" {
+		return c.EachUnpagedChunk(ctx, APIPath(Units), query, fn)
+	}
+	err := c.EachUnpagedChunk(ctx, APIPath(Clusters, cluster, Units), query, fn)
+	if !IsNotFound(err) {
+		return err
+	}
+	// The refusal has no index, and a watch needs one to go on from the empty list.
+	return c.EachUnpagedChunk(ctx, APIPath(Units), query, func(part List) error {
+		part.Items = nil
+		return fn(part)
+	})
+}
+
 // ListClusterUnits returns the units of all deployments in a cluster, and the index of the read.
 func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Values) ([]model.UnitStatus, uint64, error) {
 	path := APIPath(Clusters, name, "units")

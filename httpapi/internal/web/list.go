@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/compress"
+	"github.com/oprc/oprc-pm/httpapi/internal/deadline"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -250,7 +251,7 @@ func (l *listStream) next() error {
 	if err := l.conn.SetWriteDeadline(time.Now().Add(l.node.Config.WriteTimeout)); err != nil {
 		return fmt.Errorf("extend write deadline: %w", err)
 	}
-	ctx := newDeadlineContext(l.node.Base, time.Now().Add(l.node.LiveConfig.Load().RequestTimeout))
+	ctx := deadline.New(l.node.Base, time.Now().Add(l.node.LiveConfig.Load().RequestTimeout))
 	defer ctx.Release()
 	c := newChunk(l.listing, l.node.Config.ListChunkBytes)
 	defer c.release()

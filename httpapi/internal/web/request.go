@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/deadline"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -42,8 +43,8 @@ func (rq Request) ID() string {
 
 // TimeoutContext returns a context that is canceled after timeout, or when the server has shut down. The
 // caller must call Release.
-func (rq Request) TimeoutContext(timeout time.Duration) *DeadlineContext {
-	return newDeadlineContext(rq.Node.Base, time.Now().Add(timeout))
+func (rq Request) TimeoutContext(timeout time.Duration) *deadline.Context {
+	return deadline.New(rq.Node.Base, time.Now().Add(timeout))
 }
 
 // PathParam returns a decoded path parameter: a single segment that is safe as

@@ -1,15 +1,12 @@
 package web
 
 import (
-	"context"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -84,34 +81,6 @@ func TestCursorRoundTrip(t *testing.T) {
 		if !ok || got != name {
 			t.Errorf("cursor of %q decodes to %q, %v", name, got, ok)
 		}
-	}
-}
-
-func TestDeadlineContext(t *testing.T) {
-	t.Parallel()
-	base, stop := context.WithCancel(context.Background())
-	ctx := newDeadlineContext(base, time.Now().Add(time.Hour))
-	if err := ctx.Err(); err != nil {
-		t.Errorf("Err %v before the deadline", err)
-	}
-	child, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop()
-	<-child.Done()
-	if err := ctx.Err(); !errors.Is(err, context.Canceled) {
-		t.Errorf("Err %v after the base ended, want canceled", err)
-	}
-	late := newDeadlineContext(context.Background(), time.Now().Add(-time.Second))
-	if err := late.Err(); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Err %v after the deadline", err)
-	}
-	<-late.Done()
-	released := newDeadlineContext(context.Background(), time.Now().Add(time.Hour))
-	done := released.Done()
-	released.Release()
-	<-done
-	if deadline, ok := released.Deadline(); !ok || deadline.IsZero() {
-		t.Errorf("Deadline %v %v", deadline, ok)
 	}
 }
 

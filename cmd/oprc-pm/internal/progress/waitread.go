@@ -79,7 +79,7 @@ func (r *rollout) readAll(ctx context.Context, fresh url.Values) error {
 	if err != nil {
 		return fmt.Errorf("wait for the deployments: %w", err)
 	}
-	err = r.c.EachUnpagedChunk(ctx, client.APIPath(client.Units), url.Values{"min_index": {cli.UintText(index)}}, func(part client.List) error {
+	err = r.c.EachUnitChunk(ctx, "", url.Values{"min_index": {cli.UintText(index)}}, func(part client.List) error {
 		return decodeEach(part, func(u model.UnitStatus) {
 			if others, isAwaited := units[u.DeploymentKey]; isAwaited {
 				units[u.DeploymentKey] = append(others, u)

@@ -228,7 +228,7 @@ func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.V
 		return fn(found)
 	}
 	if g.kind.event == storage.KindUnit {
-		return eachUnit(ctx, c, g.kind, query, fn)
+		return c.EachUnitChunk(ctx, query.Get("env"), fresh, fn)
 	}
 	_, err := c.EachPage(ctx, client.APIPath(g.kind.below), fresh, 0, func(owners client.List) error {
 		all := client.List{Meta: owners.Meta}
@@ -242,21 +242,6 @@ func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.V
 		return fn(all)
 	})
 	return err
-}
-
-// eachUnit reads the units of all deployments, from the list of one cluster if the query names one.
-func eachUnit(ctx context.Context, c *client.Client, units *Kind, query url.Values, fn func(client.List) error) error {
-	fresh := pick(query, "consistency", "min_index")
-	if cluster := query.Get("env"); cluster != "" {
-		// A cluster that does not exist, or not yet, is a filter that nothing matches.
-		if err := c.EachUnpagedChunk(ctx, client.APIPath(client.Clusters, cluster, client.Units), fresh, fn); !client.IsNotFound(err) {
-			return err
-		}
-	}
-	return c.EachUnpagedChunk(ctx, client.APIPath(client.Units), fresh, func(part client.List) error {
-		part.Items = slices.DeleteFunc(part.Items, func(raw json.RawMessage) bool { return !units.matches(raw, query) })
-		return fn(part)
-	})
 }
 
 // pick returns the parameters of a query that are among names.

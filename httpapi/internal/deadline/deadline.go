@@ -1,4 +1,5 @@
-package web
+// Package deadline gives a request its deadline without the cost of a timer, unless the request has to wait.
+package deadline
 
 import (
 	"context"
@@ -6,9 +7,9 @@ import (
 	"time"
 )
 
-// DeadlineContext is a context with a deadline that creates its timer only when Done is called. Most reads and many
+// Context is a context with a deadline that creates its timer only when Done is called. Most reads and many
 // writes finish without waiting, so they never call Done and need no timer.
-type DeadlineContext struct {
+type Context struct {
 	base     context.Context
 	deadline time.Time
 
@@ -18,15 +19,16 @@ type DeadlineContext struct {
 	cancel context.CancelFunc
 }
 
-var _ context.Context = (*DeadlineContext)(nil)
+var _ context.Context = (*Context)(nil)
 
-func newDeadlineContext(base context.Context, deadline time.Time) *DeadlineContext {
-	return &DeadlineContext{base: base, deadline: deadline}
+// New returns a context that ends with base, or at the deadline.
+func New(base context.Context, deadline time.Time) *Context {
+	return &Context{base: base, deadline: deadline}
 }
 
 // Release frees the timer, which cancels the context. If no timer has been created yet, Release does nothing, and the
 // context still expires at its deadline.
-func (c *DeadlineContext) Release() {
+func (c *Context) Release() {
 	c.mu.Lock()
 	cancel := c.cancel
 	c.mu.Unlock()
@@ -35,7 +37,7 @@ func (c *DeadlineContext) Release() {
 	}
 }
 
-func (c *DeadlineContext) materialize() context.Context {
+func (c *Context) materialize() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.inner == nil {
@@ -45,13 +47,13 @@ func (c *DeadlineContext) materialize() context.Context {
 }
 
 // Deadline implements context.Context.
-func (c *DeadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
+func (c *Context) Deadline() (time.Time, bool) { return c.deadline, true }
 
 // Done implements context.Context.
-func (c *DeadlineContext) Done() <-chan struct{} { return c.materialize().Done() }
+func (c *Context) Done() <-chan struct{} { return c.materialize().Done() }
 
 // Err implements context.Context.
-func (c *DeadlineContext) Err() error {
+func (c *Context) Err() error {
 	c.mu.Lock()
 	inner := c.inner
 	c.mu.Unlock()
@@ -68,4 +70,4 @@ func (c *DeadlineContext) Err() error {
 
 // Value implements context.Context. It creates the inner context, so that the context package finds one of its own
 // cancelable contexts there, and can derive child contexts without starting a goroutine.
-func (c *DeadlineContext) Value(key any) any { return c.materialize().Value(key) }
+func (c *Context) Value(key any) any { return c.materialize().Value(key) }
