@@ -17,7 +17,7 @@ func TestOrchestrateRefuses(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*OrchestrateOptions){
 		"no_nodes":            func(o *OrchestrateOptions) { o.Nodes = 0 },
-		"too_many_clusters":   func(o *OrchestrateOptions) { o.Clusters = 10_000 },
+		"too_many_clusters":   func(o *OrchestrateOptions) { o.Clusters = 10_001 },
 		"no_deployments":      func(o *OrchestrateOptions) { o.Deployments = 0 },
 		"more_units_than_fit": func(o *OrchestrateOptions) { o.UnitsEach = o.Clusters + 1 },
 		"no_turns":            func(o *OrchestrateOptions) { o.PlanTurns = 0 },

@@ -4,11 +4,12 @@ import (
 	"encoding/binary"
 
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // recordGroup applies the records of all members, or none.
 func (a *applier) recordGroup(c storage.EncodedGroup) (storage.Result, error) {
-	trial := storage.NewOverlay(a.tx)
+	trial := overlay.New(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, from: a.from, leads: a.leads}
 	all := storage.Result{Index: a.index, Outcome: storage.Unchanged}
 	for _, member := range c.Members {

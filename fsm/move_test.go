@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // projectRecords makes projects.
@@ -111,7 +112,7 @@ func TestMoveTakesAllAlong(t *testing.T) {
 
 func splitStored(t *testing.T, document []byte) stored {
 	t.Helper()
-	a := applier{tx: storage.NewOverlay(oneDocument(document))}
+	a := applier{tx: overlay.New(oneDocument(document))}
 	s, err := a.load([]byte("k"))
 	if err != nil {
 		t.Fatal(err)

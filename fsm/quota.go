@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // A project may limit its content (model.ProjectLimits). Usage is counted in the transaction of
@@ -81,7 +82,7 @@ func (a *applier) judgeGrowth(project string, before, after model.ProjectUsage) 
 // checkedTogether makes changes on an overlay, and writes them unless together they grow a project
 // beyond its limits.
 func (a *applier) checkedTogether(change func(b *applier) error) (*storage.Result, error) {
-	trial := storage.NewOverlay(a.tx)
+	trial := overlay.New(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, from: a.from, leads: a.leads, together: true}
 	if err := change(&b); err != nil {
 		return nil, err

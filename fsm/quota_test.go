@@ -11,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // usageIn is what is counted of projects, as one text.
@@ -42,7 +43,7 @@ func checkUsage(t testing.TB, r storage.Reader) {
 	if got == "" && projects == 0 {
 		return
 	}
-	again := storage.NewOverlay(r)
+	again := overlay.New(r)
 	if err := storage.RecountUsage(again); err != nil {
 		t.Fatal(err)
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // applyTogether runs commands on an overlay, where they see each other's changes, and writes the
 // changes only if all commands are accepted. The rules that span several documents are checked at
 // the end: no deployed class may be removed, and the members of a group must agree.
 func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage.Result, error) {
-	trial := storage.NewOverlay(a.tx)
+	trial := overlay.New(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, together: true}
 	all := storage.Result{Index: a.index, Outcome: storage.Unchanged}
 	var changed []storage.PutPackage

@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
 	"github.com/oprc/oprc-pm/storage/memory"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // behindStore is the store of a node that has not seen the newest changes: its local state is
@@ -37,7 +38,7 @@ func (b *behindStore) fall(t *testing.T) {
 	defer func() { _ = empty.Close() }()
 	_, err := b.Store.View(t.Context(), storage.ReadOptions{}, func(now storage.Reader) error {
 		_, err := empty.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
-			copied := storage.NewOverlay(r)
+			copied := overlay.New(r)
 			b.before = copied
 			return now.Scan(nil, nil, func(key, value []byte) (bool, error) {
 				return true, copied.Put(append([]byte{}, key...), append([]byte{}, value...))

@@ -51,12 +51,25 @@ func TestPartOfALargePackage(t *testing.T) {
 			want.Functions = append(want.Functions, whole.Functions[i])
 		}
 		test.d.PackageName = p.Name
-		got, err := DecodePackageFor(pairs{string(PackageKey(p.Name)): string(document)}, &test.d)
+		got, err := DecodePackageFor(onePair{key: PackageKey(p.Name), value: document}, &test.d)
 		if diff := cmp.Diff(&want, got); diff != "" || err != nil {
 			t.Errorf("%s: error %v (-want +got):\n%s", name, err, diff)
 		}
 	}
-	if got, err := DecodePackageFor(pairs{}, &model.Deployment{PackageName: p.Name}); got != nil || err != nil {
+	if got, err := DecodePackageFor(onePair{}, &model.Deployment{PackageName: p.Name}); got != nil || err != nil {
 		t.Errorf("got %v, %v for a package that is gone, want nil, nil", got, err)
 	}
+}
+
+// onePair is a Reader with at most one key, for code that does not scan.
+type onePair struct {
+	Reader
+	key, value []byte
+}
+
+func (p onePair) Get(key []byte) ([]byte, error) {
+	if string(key) != string(p.key) {
+		return nil, nil
+	}
+	return p.value, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // readBatch reads a manifest.Batch: parsed documents and deletions, sent by the command line or GitOps. A client splits
@@ -154,7 +155,7 @@ func (a *applyRequest) afterEarlier(rq web.Request, r storage.Reader) storage.Re
 	if len(a.Prior.Packages) == 0 {
 		return r
 	}
-	after, machine := storage.NewOverlay(r), rq.Node.NewMachine()
+	after, machine := overlay.New(r), rq.Node.NewMachine()
 	for _, p := range a.Prior.Packages {
 		put, err := storage.NewPutPackage(model.Package{Name: p.Name, Dependencies: p.Dependencies}, storage.Upsert, 0)
 		if err != nil || web.CheckName(p.Name) != "" {
@@ -184,7 +185,7 @@ func (f *prediction) tryInProjects(rq web.Request, a *applyRequest) error {
 		if hasProjects, err := storage.CountsUsage(r); err != nil || !hasProjects {
 			return err
 		}
-		earlier := storage.NewOverlay(a.afterEarlier(rq, r))
+		earlier := overlay.New(a.afterEarlier(rq, r))
 		for project, usage := range a.Prior.Usage {
 			if err := storage.PutUsage(earlier, project, usage); err != nil {
 				return err

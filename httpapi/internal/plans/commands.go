@@ -7,12 +7,13 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/overlay"
 )
 
 // ApplyToOverlay runs commands on an overlay of r. It stops at the first rejected command, and returns the
 // results of the earlier ones.
 func ApplyToOverlay(rq web.Request, r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
-	after := storage.NewOverlay(r)
+	after := overlay.New(r)
 	results := make([]storage.Result, 0, len(commands))
 	machine, now := rq.Node.NewMachine(), time.Now()
 	for _, command := range commands {

@@ -54,7 +54,7 @@ var rooms = []room{
 	{path: "storage/backup", about: "the file that a backup is, and how a store is saved to and restored from one", mayImport: []string{"storage", "model"}},
 	{path: "storage/etcd", about: "the driver over a shared etcd: a copy in memory, writes in order by one head key", mayImport: []string{"internal/observe/telemetry", "internal/observe/tracing", "model", "storage", "storage/memory", "internal/wait"}, testsMayImport: []string{"storage/backup"}},
 	{path: "storage/storagetest", about: "the conformance suite that every driver passes", mayImport: []string{"storage", "storage/backup", "model"}},
-	{path: "fsm", about: "the rules of the commands, their encoding, and the `raft.FSM` around them", mayImport: []string{"model", "storage", "storage/bolt", "storage/backup"}},
+	{path: "fsm", about: "the rules of the commands, their encoding, and the `raft.FSM` around them", mayImport: []string{"model", "storage", "storage/overlay", "storage/bolt", "storage/backup"}},
 	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/config/ownaddr", "internal/observe/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "cluster/internal/liblog", "internal/auth/pki", "internal/auth/secretfile", "internal/observe/tracing", "internal/wait", "cluster/raftfix"}},
 	{path: "cluster/raftfix", about: "workarounds for faults of hashicorp/raft"},
 	{path: "cluster/datadir", about: "what a node keeps on disk, and what is done with it while the node is stopped", mayImport: []string{"fsm", "storage", "storage/bolt", "cluster/internal/liblog", "internal/shell"}, testsMayImport: []string{"cluster"}},
@@ -95,11 +95,11 @@ var rooms = []room{
 	{path: "httpapi/internal/preview", about: "the tag with which a request confirms its dry run", mayImport: []string{"httpapi/internal/web", "model"}},
 	{path: "httpapi/internal/watch", about: "watch streams", mayImport: []string{"httpapi/conns", "httpapi/internal/web", "internal/config", "model", "storage"}, testsMayImport: []string{"internal/auth/identity"}},
 	{path: "httpapi/internal/auth", about: "who calls and what the caller may do; logins, tokens, grants, projects, the audit log", mayImport: []string{"httpapi/internal/web", "internal/auth/access", "internal/auth/identity", "internal/auth/issuers", "internal/config", "internal/observe/audit", "model", "storage"}},
-	{path: "httpapi/internal/plans", about: "what a change would do: plans, and the warnings and refusals that follow from them", mayImport: []string{"httpapi/internal/preview", "internal/auth/access", "crm/rollout", "internal/classes/modules", "crm/plan", "httpapi/internal/web", "internal/manifest", "model", "storage", "internal/objects/grids"}},
+	{path: "httpapi/internal/plans", about: "what a change would do: plans, and the warnings and refusals that follow from them", mayImport: []string{"storage/overlay", "httpapi/internal/preview", "internal/auth/access", "crm/rollout", "internal/classes/modules", "crm/plan", "httpapi/internal/web", "internal/manifest", "model", "storage", "internal/objects/grids"}},
 	{path: "httpapi/internal/classes", about: "calls, objects, modules, scripts and the gateway", mayImport: []string{"httpapi/internal/preview", "internal/objects/publications", "internal/manifest", "internal/objects/backup", "internal/objects/restore/choice", "internal/objects/restore/records", "internal/auth/access", "internal/wait", "crm/plan", "httpapi/conns", "httpapi/internal/plans", "httpapi/internal/watch", "httpapi/internal/web", "internal/auth/identity", "internal/classes/modules", "internal/objects", "internal/classes/scripts", "internal/config", "internal/observe/audit", "internal/observe/diagnosis", "internal/shell", "model", "storage", "internal/objects/grids"}},
 	{path: "httpapi/internal/catalogue", about: "the reads of packages, versions, deployments and runtime states, and the lists of classes and functions", mayImport: []string{"crm/plan", "crm/rollout", "httpapi/internal/web", "model", "storage"}},
 	{path: "httpapi/internal/promotion", about: "promotions from one environment to the next", mayImport: []string{"httpapi/internal/preview", "httpapi/internal/plans", "httpapi/internal/web", "internal/manifest", "model", "storage"}},
-	{path: "httpapi/internal/documents", about: "the writes of packages, deployments and runtime states; apply, dry runs and rehearsals", mayImport: []string{"httpapi/internal/preview", "crm/rollout", "crm/plan", "httpapi/internal/plans", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "model", "storage"}},
+	{path: "httpapi/internal/documents", about: "the writes of packages, deployments and runtime states; apply, dry runs and rehearsals", mayImport: []string{"storage/overlay", "httpapi/internal/preview", "crm/rollout", "crm/plan", "httpapi/internal/plans", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "model", "storage"}},
 	{path: "httpapi/internal/fleet", about: "clusters, units, rollouts, pods, events and trees", mayImport: []string{"httpapi/internal/preview", "httpapi/internal/catalogue", "internal/auth/access", "internal/config", "internal/wait", "crm/rollout", "internal/edge/tunnel", "httpapi/conns", "internal/auth/identity", "crm/plan", "httpapi/internal/documents", "httpapi/internal/plans", "httpapi/internal/tree", "httpapi/internal/web", "internal/manifest", "internal/objects/backup", "internal/shell", "model", "storage"}},
 	{path: "httpapi/internal/nodes", about: "the control plane itself: health, members, backups, diagnosis", mayImport: []string{"httpapi/internal/preview", "httpapi/internal/web", "internal/auth/access", "internal/auth/identity", "internal/config", "internal/observe/diagnosis", "internal/observe/telemetry", "internal/observe/trend", "model", "storage", "storage/backup"}},
 	{path: "httpapi", about: "the server: the table of routes, the middleware, the console; the end-to-end tests of all routes", mayImport: []string{"httpapi/internal/compress", "httpapi/internal/promotion", "httpapi/conns", "httpapi/internal/auth", "httpapi/internal/catalogue", "httpapi/internal/classes", "httpapi/internal/documents", "httpapi/internal/fleet", "httpapi/internal/nodes", "httpapi/internal/watch", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "internal/observe/tracing", "model"}, testsMayImport: []string{"httpapi/client", "internal/destination", "httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "storage", "storage/backup", "crm/plan", "internal/observe/audit", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/objects", "internal/classes/scripts", "internal/shell", "crm", "crm/inventory", "crm/relay", "crm/health", "internal/sim", "storage/etcd", "internal/objects/grids", "internal/objects/backup"}},
@@ -163,6 +163,7 @@ var rooms = []room{
 	{path: "internal/dev/faults/clock", about: "the wrong clock that such a program reads"},
 	{path: "internal/rehearse", about: "what a change or a lost cluster would do, played on simulated clusters in synthetic time", mayImport: []string{"internal/rehearse/bubble", "internal/wait", "model", "storage", "storage/backup", "storage/memory", "fsm", "crm", "crm/kube", "crm/unitphase", "crm/inventory", "crm/health", "crm/control"}, testsMayImport: []string{"internal/sim"}},
 	{path: "internal/rehearse/bubble", about: "synthetic time, for what waits a lot and must not take long", mayImport: []string{"internal/wait"}},
+	{path: "storage/overlay", about: "a transaction in memory on top of a view, for dry runs and for commands that hold several", mayImport: []string{"storage"}},
 	{path: "storage/dirsync", about: "makes the entries of a directory survive a power cut"},
 	{path: "internal/shell", about: "quotes for the commands that messages suggest"},
 	{path: "internal/config/ownaddr", about: "the address at which other machines reach this one"},
@@ -174,7 +175,7 @@ var rooms = []room{
 
 // testSupport may be imported by every _test.go file.
 var testSupport = []string{
-	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/classes/modules",
+	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "storage/overlay", "fsm", "internal/classes/modules",
 	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testnet", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/tests3", "internal/dev/testtext", "internal/dev/testtls",
 }
 
@@ -210,7 +211,7 @@ var libraries = []library{
 	{module: "go.etcd.io/etcd/api/v3", rooms: []string{"storage/etcd", "bench"}, inTests: true},
 	{module: "go.etcd.io/etcd/server/v3", rooms: []string{"internal/dev/testetcd"}, inTests: true},
 	{module: "go.uber.org/zap", rooms: []string{"storage/etcd", "bench", "internal/dev/testetcd"}},
-	{module: "github.com/tidwall/btree", rooms: []string{"storage", "storage/memory", "storage/bolt", "crm/inventory"}},
+	{module: "github.com/tidwall/btree", rooms: []string{"storage/overlay", "storage/memory", "storage/bolt", "crm/inventory"}},
 	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "httpapi/internal/...", "bench", "bench/suite"}, inTests: true},
 	{module: "github.com/fasthttp/router", rooms: []string{"httpapi"}},
 	{module: "github.com/VictoriaMetrics/metrics", rooms: []string{"*"}},
@@ -271,7 +272,7 @@ const (
 	whyModel    = "the model must give the same document on every node and do no I/O"
 )
 
-var pureRooms = []string{"fsm", "storage", "model", "model/internal/decode"}
+var pureRooms = []string{"fsm", "storage", "storage/overlay", "model", "model/internal/decode"}
 
 // decisionRooms hold the dispatcher's decisions: what a deployment needs, and when a unit is next called.
 var decisionRooms = []string{"crm/dispatch/decision", "crm/dispatch/schedule", "crm/rollout", "crm/status", "crm/unitphase"}

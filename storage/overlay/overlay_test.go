@@ -1,4 +1,4 @@
-package storage
+package overlay
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // pairs is a Tx over a map.
@@ -50,7 +52,7 @@ func (p pairs) Delete(key []byte) error {
 	return nil
 }
 
-func scanned(t *testing.T, r Reader, start, end []byte, limit int) []string {
+func scanned(t *testing.T, r storage.Reader, start, end []byte, limit int) []string {
 	t.Helper()
 	got := []string{}
 	err := r.Scan(start, end, func(key, value []byte) (bool, error) {
@@ -75,7 +77,7 @@ func TestOverlayReadsAsIfWritten(t *testing.T) {
 			base[k], model[k] = "old", "old"
 		}
 		before := fmt.Sprint(base)
-		o := NewOverlay(base)
+		o := New(base)
 		for i := range rng.IntN(12) {
 			k := key()
 			if rng.IntN(3) == 0 {
@@ -114,7 +116,7 @@ func TestOverlayReadsAsIfWritten(t *testing.T) {
 
 func TestOverlayPassesErrorsOn(t *testing.T) {
 	t.Parallel()
-	o := NewOverlay(pairs{"a": "1", "c": "3"})
+	o := New(pairs{"a": "1", "c": "3"})
 	_ = o.Put([]byte("b"), []byte("2"))
 	for _, at := range []string{"a", "b", "c"} {
 		err := o.Scan(nil, nil, func(key, _ []byte) (bool, error) {
@@ -132,7 +134,7 @@ func TestOverlayPassesErrorsOn(t *testing.T) {
 // TestOverlayWithManyKeys writes more keys than fit into one node of the tree, with scans between the writes.
 func TestOverlayWithManyKeys(t *testing.T) {
 	t.Parallel()
-	o, random := NewOverlay(nil), rand.New(rand.NewPCG(1, 2))
+	o, random := New(nil), rand.New(rand.NewPCG(1, 2))
 	key := func() string { return strconv.Itoa(random.IntN(768)) }
 	for range 1280 {
 		if err := o.Put([]byte(key()), []byte("v")); err != nil {

@@ -1,23 +1,26 @@
-package storage
+// Package overlay tries commands on top of a view. It is apart from storage, so that the Go client needs no B-tree.
+package overlay
 
 import (
 	"bytes"
 
 	"github.com/tidwall/btree"
+
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // Overlay is a transaction that keeps its writes in memory, on top of a view. Commands run on it as
 // usual, but leave no trace unless Write is called.
 type Overlay struct {
-	base Reader
+	base storage.Reader
 	// written holds the new values; nil stands for a deleted key.
 	written map[string][]byte
 	// order holds the keys of written. A dry run scans for each deployment, so a scan must not walk all keys.
 	order btree.Set[string]
 }
 
-// NewOverlay returns an overlay of base without writes.
-func NewOverlay(base Reader) *Overlay {
+// New returns an overlay of base without writes.
+func New(base storage.Reader) *Overlay {
 	return &Overlay{base: base, written: map[string][]byte{}}
 }
 
@@ -95,7 +98,7 @@ func (o *Overlay) keys(start, end []byte) (keys []string) {
 }
 
 // Write applies the writes to tx, in key order.
-func (o *Overlay) Write(tx Tx) error {
+func (o *Overlay) Write(tx storage.Tx) error {
 	for _, key := range o.keys(nil, nil) {
 		var err error
 		if value := o.written[key]; value == nil {
