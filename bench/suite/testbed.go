@@ -28,7 +28,9 @@ func startTestbed(ctx context.Context, x *bench.Trial, o bench.OrchestrateOption
 func (b *testbed) command(ctx context.Context, exitCode int, args ...string) (cpu time.Duration, _ error) {
 	cmd := exec.CommandContext(ctx, b.Host.Executable, append(slices.Clone(args), "--server", "http://"+b.Addr())...)
 	var messages strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = b.Dir, append(slices.Clone(b.Host.Env), "HOME="+b.Dir), &messages
+	cmd.Dir = b.Dir
+	cmd.Env = append(slices.Clone(b.Host.Env), "HOME="+b.Dir)
+	cmd.Stderr = &messages
 	// A failure has the same exit code as a difference, but it comes with a message.
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exitCode || err != nil && messages.Len() > 0 {
 		text := messages.String()

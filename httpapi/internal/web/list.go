@@ -296,6 +296,8 @@ func (l *listStream) Close() error {
 	if l.buffer != nil {
 		chunkBuffers.Put(l.buffer)
 	}
-	l.buffer, l.unread, l.ended = nil, nil, true
+	l.buffer = nil
+	l.unread = nil
+	l.ended = true
 	return nil
 }
