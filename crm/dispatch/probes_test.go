@@ -1,13 +1,17 @@
 package dispatch
 
 import (
+	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/sim"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 func beforeProbes(w *world, _ map[string]*sim.Config) { w.unprobed = true }
@@ -68,6 +72,34 @@ func TestFirstProbeIsNews(t *testing.T) {
 		w.health(model.ClusterDegraded, "a")
 		w.pass(5 * time.Second)
 		w.expectPlanned("a degraded cluster is better than none", model.DeploymentRunning, "Planned")
+	}, beforeProbes)
+}
+
+// afterWrite is a store that calls a function between each write and its result.
+type afterWrite struct {
+	Store
+	call func()
+}
+
+func (s afterWrite) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
+	defer s.call()
+	return s.Store.Apply(ctx, req)
+}
+
+// Fault: The first probes end while the leader records that a new deployment waits for them.
+// Expected: The deployment runs at once, and does not wait for the next periodic plan.
+func TestAProbeDuringAReconcileIsNews(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		probe := sync.OnceFunc(func() {
+			w.healthy("a", "b")
+			wait.For(t.Context(), time.Millisecond) // the clock advances only when the leader has handled the probes
+		})
+		w.through = func(s Store) Store { return afterWrite{s, probe} }
+		w.lead(1)
+		w.put(cart())
+		w.pass(5 * time.Second)
+		w.expectPlanned("after the probes", model.DeploymentRunning, "Planned")
 	}, beforeProbes)
 }
 

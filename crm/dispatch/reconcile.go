@@ -25,6 +25,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil || len(members) == 0 {
 		return 0, err
 	}
+	defer r.repeatMissedWake(members, r.wantingWakes.Load())
 	if r.providers.beginsVersions(members[0].Format) {
 		r.requestResync()
 	}

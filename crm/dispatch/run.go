@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inspection"
@@ -48,6 +49,8 @@ type run struct {
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
 	comparing chan struct{}
+	// wantingWakes counts the calls of wakeWanting.
+	wantingWakes atomic.Uint64
 
 	// mu guards the fields below and everything that they point to.
 	mu          sync.Mutex

@@ -25,7 +25,8 @@ type clusterUpdate struct {
 	document bool
 	// returned means that the cluster may be called or used again.
 	returned bool
-	// probed means that the cluster was probed for the first time.
+	// probed means that the cluster was probed for the first time, or that a probe has shown whether there is access to
+	// its Kubernetes. A first plan may be waiting for either.
 	probed bool
 	// reach means that the cluster became unreachable or reachable.
 	reach bool
@@ -49,7 +50,8 @@ func classifyClusterChange(c inventory.Change) clusterUpdate {
 			c.After.Health.Status == model.ClusterHealthy && c.Before.Health.Status != model.ClusterHealthy ||
 			c.After.Capabilities().HasKubernetesAccess() && !c.Before.Capabilities().HasKubernetesAccess() ||
 			hasNewTunnel(c.Before.Health.Agent, c.After.Health.Agent),
-		probed: isUnprobed(c.Before.Health.Reason) && !isUnprobed(c.After.Health.Reason),
+		probed: isUnprobed(c.Before.Health.Reason) && !isUnprobed(c.After.Health.Reason) ||
+			c.Before.IsAccessUndetected() && !c.After.IsAccessUndetected(),
 	}
 }
 
@@ -221,11 +223,28 @@ func (r *run) clusterReturned(cluster string) {
 // failed.
 func (r *run) wakeWanting() {
 	r.mu.Lock()
+	r.wantingWakes.Add(1)
 	wanting := slices.Collect(maps.Keys(r.wanting))
 	r.mu.Unlock()
 	slices.Sort(wanting)
 	for _, deployment := range wanting {
 		r.queue.AddRoutine(deployment)
+	}
+}
+
+// repeatMissedWake queues those members of a reconcile that want another cluster, if wakeWanting has run since the
+// reconcile began. Their plans may be older than the change to the cluster, and they may not have been in wanting yet.
+// wakesBefore is the value that wantingWakes had at the beginning.
+func (r *run) repeatMissedWake(members []decision.Stored, wakesBefore uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.wantingWakes.Load() == wakesBefore {
+		return
+	}
+	for i := range members {
+		if key := members[i].Deployment.Key; r.wanting[key] {
+			r.queue.AddRoutine(key)
+		}
 	}
 }
 
@@ -237,7 +256,7 @@ func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bo
 	}
 	transientError := desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
 	soon = desired.Plan.Shortfall != "" || len(desired.StrandedClusters()) > 0 || desired.AwaitsProbes() || transientError
-	soon = soon || len(desired.Plan.AccessUndetected) > 0 // the first probe may have ended since the plan, and woken nobody
+	soon = soon || len(desired.Plan.AccessUndetected) > 0
 	another = soon || desired.PlanErr != nil || len(desired.Plan.UnknownEnvs) > 0 || len(desired.Avoided) > 0 || len(desired.Plan.Blocked) > 0
 	another = another || desired.Plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {

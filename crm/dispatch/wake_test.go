@@ -41,6 +41,12 @@ func TestNewsOfClusters(t *testing.T) {
 		return v
 	}
 	healthy, dead := view(1, model.ClusterHealthy, model.CircuitClosed), view(1, model.ClusterUnhealthy, model.CircuitOpen)
+	platform := func(isAccessUnknown bool) *inventory.ClusterView {
+		v := view(1, model.ClusterHealthy, model.CircuitClosed)
+		v.Spec.Protocol = model.ProtocolGRPC
+		v.Health.LastSeen, v.Health.AccessUnknown = time.Unix(1, 0), isAccessUnknown
+		return v
+	}
 	cases := map[string]struct {
 		before, after *inventory.ClusterView
 		want          clusterUpdate
@@ -54,6 +60,7 @@ func TestNewsOfClusters(t *testing.T) {
 		"closed":    {view(1, model.ClusterDegraded, model.CircuitOpen), view(1, model.ClusterDegraded, model.CircuitClosed), clusterUpdate{returned: true}},
 		"half open": {view(1, model.ClusterUnhealthy, model.CircuitOpen), view(1, model.ClusterUnhealthy, model.CircuitHalfOpen), clusterUpdate{}},
 		"changed":   {healthy, view(2, model.ClusterHealthy, model.CircuitClosed), clusterUpdate{document: true}},
+		"no access": {platform(true), platform(false), clusterUpdate{probed: true}},
 		"its load":  {healthy, healthy, clusterUpdate{}},
 	}
 	for name, c := range cases {
