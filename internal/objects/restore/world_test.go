@@ -146,6 +146,7 @@ func (w *world) elect() {
 	ctx, cancel := context.WithCancel(w.Context())
 	var leading sync.WaitGroup
 	leading.Go(func() { _ = inv.Run(ctx) })
+	wait.On(ctx, inv.Ready()) // a sync with an empty inventory would drop the client that w.relay uses
 	leading.Go(func() { c.RunFleetSync(ctx) })
 	leading.Go(func() { c.Run(ctx, term) })
 	leading.Go(func() { restorer.Lead(ctx, term) })
