@@ -13,7 +13,8 @@ import (
 // A follower learns of a commit from the leader's next message. If no entry follows, the library
 // sends that message only after CommitTimeout, and a short CommitTimeout would keep an idle cluster
 // busy. So the leader sends the same message itself once a follower has received nothing for
-// commitQuiet.
+// commitQuiet. A follower that has forwarded a write is told at once, because it answers its client
+// only after it has applied that write, and the next entry arrives only after the leader's next sync.
 
 // commitMark is a leader's term and commit index. The entry at that index is of that term.
 type commitMark struct{ term, index uint64 }
@@ -45,7 +46,8 @@ const (
 // progress tracks how far the followers are, based on the messages that this node sends as the
 // leader.
 type progress struct {
-	kick chan struct{}
+	// kick wakes runCommitNews, and urgent wakes runAwaitedCommits.
+	kick, urgent chan struct{}
 
 	mu    sync.Mutex // guards the fields below
 	term  uint64
@@ -60,6 +62,8 @@ type peerProgress struct {
 	// matched is the last index at which the follower's log is known to match the leader's. told is
 	// the commit index last sent to it.
 	matched, told uint64
+	// awaited is the index of the last write that the follower has forwarded, or 0 once it was told of that commit.
+	awaited uint64
 	// busy counts the messages in flight; quiet is when the last one finished.
 	busy  int
 	quiet time.Time
@@ -67,7 +71,8 @@ type peerProgress struct {
 
 func newProgress() *progress {
 	return &progress{
-		kick: make(chan struct{}, 1), peers: make(map[raft.ServerID]*peerProgress), heard: make(map[raft.ServerID]progressMark), namesakes: make(map[raft.ServerID]bool),
+		kick: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
+		peers: make(map[raft.ServerID]*peerProgress), heard: make(map[raft.ServerID]progressMark), namesakes: make(map[raft.ServerID]bool),
 	}
 }
 
@@ -96,6 +101,9 @@ func (p *progress) begin(id raft.ServerID, a *raft.AppendEntriesRequest) func(ta
 		peer.matched, peer.told = max(peer.matched, last), max(peer.told, commit)
 		if peer.matched > peer.told {
 			p.wake()
+		}
+		if peer.awaited > peer.told {
+			wait.Wake(p.urgent)
 		}
 	}
 }
@@ -158,6 +166,42 @@ func (p *progress) behind(m commitMark, now time.Time) (ids []raft.ServerID, wai
 	return ids, wait
 }
 
+// await records that a write that a follower has forwarded is committed at index.
+func (p *progress) await(id raft.ServerID, index uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if peer := p.peers[id]; peer != nil && index > max(peer.awaited, peer.told) {
+		peer.awaited = index
+		wait.Wake(p.urgent)
+	}
+}
+
+// takeAwaiting lists the followers that have the committed entries, and wait to hear of the commit of a write that they
+// have forwarded. It lists each of them once: if the message is lost, runCommitNews or the next entry tells them.
+func (p *progress) takeAwaiting(m commitMark) (ids []raft.ServerID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.term != m.term {
+		return nil
+	}
+	for id, peer := range p.peers {
+		if peer.awaited > peer.told && peer.awaited <= m.index && peer.matched >= m.index {
+			peer.awaited = 0
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// runAwaitedCommits notifies followers of the commits of their own writes until ctx is done.
+func (n *Node) runAwaitedCommits(ctx context.Context) {
+	for wait.On(ctx, n.progress.urgent) {
+		if m := n.mark(); m.term != 0 {
+			n.sendCommit(m, n.progress.takeAwaiting(m))
+		}
+	}
+}
+
 // runCommitNews notifies followers of commits until ctx is done.
 func (n *Node) runCommitNews(ctx context.Context) {
 	timer := time.NewTimer(commitQuiet)
@@ -189,6 +233,12 @@ func (n *Node) tellCommit() (again bool) {
 		return false
 	}
 	ids, wait := n.progress.behind(m, time.Now())
+	n.sendCommit(m, ids)
+	return wait
+}
+
+// sendCommit tells followers of a commit in the background.
+func (n *Node) sendCommit(m commitMark, ids []raft.ServerID) {
 	for _, id := range ids {
 		// The loop does not wait for this, so a follower with a slow disk delays no other. Closing
 		// the port aborts the call.
@@ -200,5 +250,4 @@ func (n *Node) tellCommit() (again bool) {
 			}
 		})
 	}
-	return wait
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,6 +44,42 @@ func TestProgress(t *testing.T) {
 	want("told", 6, time.Second, 0, false)
 	send(7, 6)(false)
 	want("refused", 7, time.Second, 0, false)
+}
+
+// A follower whose client waits is told of the commit without a pause, once, and only if it has the entry.
+func TestAForwardedWriteIsAnnouncedAtOnce(t *testing.T) {
+	t.Parallel()
+	p := newProgress()
+	send := func(id raft.ServerID, last uint64) func(bool) {
+		return p.begin(id, &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: last - 1, Entries: entries(2, last, last), LeaderCommitIndex: last - 1})
+	}
+	want := func(what string, m commitMark, ids ...raft.ServerID) {
+		t.Helper()
+		select {
+		case <-p.urgent:
+		default:
+			if len(ids) > 0 {
+				t.Errorf("%s: nobody was woken", what)
+			}
+		}
+		if got := p.takeAwaiting(m); !slices.Equal(got, ids) {
+			t.Errorf("%s: got %v, want %v", what, got, ids)
+		}
+	}
+	send("other", 5)(true)
+	end := send("f", 5)
+	p.await("f", 5)
+	want("the follower lacks the entry", commitMark{2, 5})
+	want("another term", commitMark{3, 5})
+	end(true)
+	want("the follower has the entry", commitMark{2, 5}, "f")
+	want("it was told", commitMark{2, 5})
+
+	send("f", 6)(true)
+	p.await("f", 5) // a repeated request
+	want("the next entry has told it", commitMark{2, 6})
+	p.await("f", 6)
+	want("the follower had the entry first", commitMark{2, 6}, "f")
 }
 
 // Under load, entries carry the commit index, so no extra message is sent. Each longer pause gets one. The time is

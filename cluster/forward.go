@@ -68,7 +68,7 @@ func (n *Node) callLeader(ctx context.Context, leader string, kind frameType, da
 }
 
 // servePropose handles a forwarded command. It proposes the command locally or refuses it.
-func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respond respond) {
+func (n *Node) servePropose(ctx context.Context, peer string, payload []byte, respond respond) {
 	// gofail: var forwardBeforeProposal struct{}
 	if n.raft.State() != raft.Leader {
 		respond(nil, &remoteError{code: remoteNotLeader, leader: n.leaderID(), message: "this node is not the leader"})
@@ -83,6 +83,7 @@ func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respo
 			respond(nil, n.withHint(err))
 			return
 		}
+		n.progress.await(raft.ServerID(peer), r.Index)
 		respond(fsm.AppendResult(nil, r), nil)
 	})
 	if err == nil {

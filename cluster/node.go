@@ -443,7 +443,7 @@ func (n *Node) startLoops() {
 	}
 	for _, loop := range []func(context.Context){
 		n.book.run, n.names.run, n.levels.run, n.runTerms, n.runLeaderLog, n.runReady, n.runBootstrap,
-		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHurry, n.disk.run, n.runWatchdog, n.runScrub, n.runCatchUps,
+		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runAwaitedCommits, n.runGreetings, n.runHurry, n.disk.run, n.runWatchdog, n.runScrub, n.runCatchUps,
 		func(ctx context.Context) { n.gossip.run(ctx, n.wantedMembers) },
 	} {
 		n.wg.Go(func() { loop(n.ctx) })

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -313,6 +314,11 @@ func (lc *linkConn) write(ctx context.Context, first *call) error {
 				if _, err := w.Write(c.payload); err != nil {
 					return err
 				}
+			}
+			if c.kind == framePropose && len(lc.link.queue) == 0 {
+				// The scheduler runs this goroutine right after the handler that woke it, so a busy follower would make
+				// one system call for each write. Let the other runnable handlers queue theirs first.
+				runtime.Gosched()
 			}
 			select {
 			case c = <-lc.link.queue:
