@@ -13,6 +13,9 @@ type merge struct {
 	cursor *bbolt.Cursor
 	// key and value are those of the file's cursor; a nil key is its end.
 	key, value []byte
+	// end is the key before which the walk ends, or nil. Without it, each short scan would pass all deleted keys that
+	// follow its range.
+	end []byte
 }
 
 func newMerge(layers []*layer, bucket *bbolt.Bucket) *merge {
@@ -23,8 +26,9 @@ func newMerge(layers []*layer, bucket *bbolt.Bucket) *merge {
 	return m
 }
 
-// seek moves to the first pair at or after key; a nil key is the end.
-func (m *merge) seek(key []byte) (k, v []byte) {
+// seek moves to the first pair at or after key, and before end. It returns a nil key if there is none.
+func (m *merge) seek(key, end []byte) (k, v []byte) {
+	m.end = end
 	m.key, m.value = m.cursor.Seek(key)
 	for _, c := range m.layers {
 		c.seek(key)
@@ -42,7 +46,7 @@ func (m *merge) next() (k, v []byte) {
 func (m *merge) settle() (k, v []byte) {
 	for {
 		key := m.smallest()
-		if key == nil {
+		if key == nil || m.end != nil && bytes.Compare(key, m.end) >= 0 {
 			return nil, nil
 		}
 		if value := m.newest(key); value != nil {

@@ -40,10 +40,7 @@ func (v *view) Scan(start, end []byte, fn func(key, value []byte) (bool, error))
 		return scanBucket(v.bucket, start, end, fn)
 	}
 	m := newMerge(v.layers, v.bucket)
-	for key, value := m.seek(start); key != nil; key, value = m.next() {
-		if end != nil && bytes.Compare(key, end) >= 0 {
-			return nil
-		}
+	for key, value := m.seek(start, end); key != nil; key, value = m.next() {
 		more, err := fn(key, value)
 		if err != nil || !more {
 			return err
@@ -133,11 +130,8 @@ func (t *transaction) Delete(key []byte) error {
 func (t *transaction) Scan(start, end []byte, fn func(key, value []byte) (bool, error)) error {
 	m := t.takeMerge()
 	defer func() { t.idle = append(t.idle, m) }()
-	key, value := m.seek(start)
+	key, value := m.seek(start, end)
 	for key != nil {
-		if end != nil && bytes.Compare(key, end) >= 0 {
-			return nil
-		}
 		version := t.version
 		more, err := fn(key, value)
 		if err != nil || !more {
@@ -147,7 +141,7 @@ func (t *transaction) Scan(start, end []byte, fn func(key, value []byte) (bool, 
 			key, value = m.next()
 			continue
 		}
-		key, value = m.seek(append(bytes.Clone(key), 0))
+		key, value = m.seek(append(bytes.Clone(key), 0), end)
 	}
 	return nil
 }
