@@ -146,6 +146,24 @@ func TestADeletionIsJudgedAsAWhole(t *testing.T) {
 	})
 }
 
+// Fault: Each deletion of a set waited for the one before it, and so took a log entry and a sync of its own.
+// Expected: Deletions share entries, and a package is still deleted after those that depend on it.
+func TestDeletionsShareLogEntries(t *testing.T) {
+	t.Parallel()
+	const count = 1000
+	server, file := startServer(t, "raft", "CRM_CLUSTERS_JSON={}"), chainedPackages(count, 1)
+	run := commandsAt(t, server)
+	run(cli.ExitOK, file, "apply -f -")
+	before := logIndex(t, server)
+	if got := strings.Count(run(cli.ExitOK, file, "delete --yes -f -"), " deleted\n"); got != count {
+		t.Errorf("got %d deleted packages, want %d", got, count)
+	}
+	run(cli.ExitNotFound, "", "get package p0")
+	if entries := logIndex(t, server) - before; entries >= count {
+		t.Errorf("got %d log entries for %d deletions", entries, count)
+	}
+}
+
 // Fault: The caller may read, but not make a dry run.
 // Expected: diff still shows the difference.
 func TestDiffOfAViewer(t *testing.T) {

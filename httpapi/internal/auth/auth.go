@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
@@ -180,7 +181,7 @@ func isPrivate(node *web.Node, ctx *fasthttp.RequestCtx) bool {
 	if ctx.IsTLS() {
 		return true
 	}
-	peer := web.PeerAddr(ctx)
+	peer := conns.IP(ctx.RemoteAddr())
 	return peer.IsLoopback() || web.IsTrustedProxy(*node.TrustedProxies.Load(), peer)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
@@ -20,7 +21,7 @@ func whyNotLocal(rq web.Request) string {
 	switch {
 	case rq.Node.Config.PublicURL != "" || len(*rq.Node.TrustedProxies.Load()) > 0:
 		return "server.public_url or server.trusted_proxies is set, so any request may come through a proxy"
-	case !web.PeerAddr(rq.Ctx).IsLoopback():
+	case !conns.IP(rq.Ctx.RemoteAddr()).IsLoopback():
 		return "this request comes from another address"
 	case isProxied(h):
 		return "this request has the headers or the HTTP version of a proxy"

@@ -155,29 +155,44 @@ func (w *setWrite) prepare() (*prediction, error) {
 	return found, found.checkMistakes(w.rq, w.a)
 }
 
-// store commits the predicted changes, one command after the other. After an error, what names the change that failed.
+// store commits the predicted changes in order, and deletions that don't depend on each other concurrently. After an
+// error, what names the change that failed.
 func (w *setWrite) store(f *prediction, g versionCheck) (what string, _ error) {
 	// Each attempt needs its own command id, because the store remembers that it rejected the previous id.
 	version := f.version + uint64(g)
 	for i := range f.objects {
 		version += f.objects[i].before
 	}
-	for _, change := range f.changes(g) {
-		res, err := asWriteTo(w.rq, change.resource).Apply(change.command, web.UpdateCommandID(w.key, change.what, version))
-		switch {
-		case err != nil && len(w.done) == 0:
-			return change.what, change.refused(err)
-		case err != nil:
-			return change.what, err
+	for changes := f.changes(g); len(changes) > 0; {
+		writes := make([]web.Write, concurrentPrefix(changes))
+		for i := range writes {
+			writes[i] = web.Write{Command: changes[i].command, ID: web.UpdateCommandID(w.key, changes[i].what, version)}
 		}
-		w.done = append(w.done, change.what)
-		noteDeletion(w.rq, change)
-		if put, isCluster := change.command.(storage.PutCluster); isCluster {
-			plans.RecordFreeze(w.rq, put.Name, f.effects[put.Name], res)
-			w.rq.Node.WaitForWriteInClusterView(res.Index)
+		asWriteTo(w.rq, changes[0].resource).ApplyEach(writes)
+		for i, write := range writes {
+			if write.Err == nil {
+				w.noteStored(f, changes[i], write.Result)
+			}
 		}
+		switch i := slices.IndexFunc(writes, func(write web.Write) bool { return write.Err != nil }); {
+		case i >= 0 && len(w.done) == 0:
+			return changes[i].what, changes[i].refused(writes[i].Err)
+		case i >= 0:
+			return changes[i].what, writes[i].Err
+		}
+		changes = changes[len(writes):]
 	}
 	return "", nil
+}
+
+// noteStored records a change that has been committed.
+func (w *setWrite) noteStored(f *prediction, c change, res storage.Result) {
+	w.done = append(w.done, c.what)
+	noteDeletion(w.rq, c)
+	if put, isCluster := c.command.(storage.PutCluster); isCluster {
+		plans.RecordFreeze(w.rq, put.Name, f.effects[put.Name], res)
+		w.rq.Node.WaitForWriteInClusterView(res.Index)
+	}
 }
 
 // explain adds to an error's message which changes were stored before the error. A retry completes the remaining

@@ -103,6 +103,7 @@ func (f *prediction) addDeletions(rq web.Request, a *applyRequest, r storage.Rea
 			one.deletion = manifest.DeletionNotFound
 		case d.Kind == manifest.KindPackage:
 			one.command = storage.DeletePackage{Name: d.Name, Cascade: d.Cascade || rq.Node.LiveConfig.Load().DeleteCascade}
+			one.hasDependants, err = hasDependants(r, d.Name)
 		default:
 			err = one.deleteDeployment(d, document, packages)
 			f.leaving[d.Name] = one.command != nil
@@ -113,6 +114,14 @@ func (f *prediction) addDeletions(rq web.Request, a *applyRequest, r storage.Rea
 		f.objects = append(f.objects, one)
 	}
 	return nil
+}
+
+// hasDependants reports whether a package or a version of one depends on pkg.
+func hasDependants(r storage.Reader, pkg string) (bool, error) {
+	if found, err := storage.ByDependency.Holds(r, pkg); found || err != nil {
+		return found, err
+	}
+	return storage.ByVersionDependency.Holds(r, pkg)
 }
 
 // deleteDeployment predicts the deletion of a stored deployment. packages are those that the batch stores.

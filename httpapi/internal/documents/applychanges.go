@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
@@ -16,6 +17,20 @@ type change struct {
 	what     string
 	resource access.Resource
 	command  storage.Command
+	// isIndependent means that the change need not wait for the earlier changes with the same type of command.
+	isIndependent bool
+}
+
+// maxConcurrentChanges limits how many changes of one request are committed concurrently.
+const maxConcurrentChanges = 256
+
+// concurrentPrefix returns how many of the first changes may be committed concurrently. It is at least one.
+func concurrentPrefix(changes []change) int {
+	n, first := 1, reflect.TypeOf(changes[0].command)
+	for n < min(len(changes), maxConcurrentChanges) && changes[n].isIndependent && reflect.TypeOf(changes[n].command) == first {
+		n++
+	}
+	return n
 }
 
 // versionCheck says which objects get a command, and which of those must still have the version that was read.
@@ -43,7 +58,7 @@ func (f *prediction) changes(g versionCheck) []change {
 	held := 0
 	flush := func() {
 		if len(together) > 0 {
-			changes = append(changes, change{namesOf(together), access.Deployments, plans.AsOne(together)})
+			changes = append(changes, change{what: namesOf(together), resource: access.Deployments, command: plans.AsOne(together)})
 		}
 		together, held = nil, 0
 	}
@@ -60,13 +75,13 @@ func (f *prediction) changes(g versionCheck) []change {
 		}
 		switch first := group[0]; {
 		case first.isEarly:
-			early = append(early, change{first.id(), access.Deployments, commands[0]})
+			early = append(early, first.change(access.Deployments, commands[0]))
 		case first.deletion != "":
-			late = append(late, change{first.id(), access.Deployments, commands[0]})
+			late = append(late, first.change(access.Deployments, commands[0]))
 		case first.kind == manifest.KindCluster:
-			clusters = append(clusters, change{first.id(), access.Clusters, commands[0]})
+			clusters = append(clusters, first.change(access.Clusters, commands[0]))
 		case first.kind == manifest.KindRuntimeState:
-			states = append(states, change{first.id(), access.RuntimeStates, commands[0]})
+			states = append(states, first.change(access.RuntimeStates, commands[0]))
 		default:
 			for _, part := range inParts(commands, func(i int) storage.Outcome { return group[i].outcome }) {
 				if held+plans.SizeOf(part...) > plans.MaxAtomicWriteBytes {
@@ -78,6 +93,11 @@ func (f *prediction) changes(g versionCheck) []change {
 	}
 	flush()
 	return slices.Concat(clusters, early, changes, states, late)
+}
+
+// change returns the change that stores or deletes only this object.
+func (f *predictedObject) change(resource access.Resource, command storage.Command) change {
+	return change{what: f.id(), resource: resource, command: command, isIndependent: f.deletion != "" && !f.hasDependants}
 }
 
 func namesOf(puts []storage.Command) string {

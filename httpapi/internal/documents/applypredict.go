@@ -62,9 +62,10 @@ type predictedObject struct {
 	endsRollback uint64
 	// deletion is the outcome of a deletion, or "" for other writes. owner is the package of a deployment that is not
 	// deleted because it belongs to another package. isEarly means that the deployment must be deleted before its
-	// package is stored, because the package drops its class.
-	deletion, owner string
-	isEarly         bool
+	// package is stored, because the package drops its class. hasDependants means that other packages depend on the
+	// deleted package, so their deletions must be committed first.
+	deletion, owner        string
+	isEarly, hasDependants bool
 }
 
 func (f *predictedObject) id() string { return f.kind + "/" + f.name }

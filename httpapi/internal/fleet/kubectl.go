@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
@@ -80,7 +81,7 @@ func admitKubectl(rq web.Request, cluster string) error {
 	switch c, found, err := storedCluster(rq, cluster); {
 	case err != nil || !found:
 		return cmp.Or(err, web.ClusterMissing(cluster))
-	case !rq.Ctx.IsTLS() && !web.IsTrustedProxy(*rq.Node.TrustedProxies.Load(), web.PeerAddr(rq.Ctx)):
+	case !rq.Ctx.IsTLS() && !web.IsTrustedProxy(*rq.Node.TrustedProxies.Load(), conns.IP(rq.Ctx.RemoteAddr())):
 		return model.Errorf(model.CodeForbidden, "kubectl reaches sites only over HTTPS; if a proxy ends TLS, name it in server.trusted_proxies")
 	case !model.IsSiteURL(c.BaseURL) || rq.Node.Sites == nil:
 		return model.Errorf(model.CodeForbidden, "cluster %s has no agent; use its own kubeconfig", cluster)

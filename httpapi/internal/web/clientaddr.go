@@ -1,13 +1,13 @@
 package web
 
 import (
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
@@ -16,7 +16,7 @@ import (
 // is not a trusted proxy. Earlier entries are ignored, because the client could have forged them. The zero address
 // means a caller on a Unix socket.
 func (n *Node) ClientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
-	from := PeerAddr(ctx)
+	from := conns.IP(ctx.RemoteAddr())
 	trusted := *n.TrustedProxies.Load()
 	if !IsTrustedProxy(trusted, from) {
 		return from
@@ -55,14 +55,6 @@ func parseForwarded(entry string) (netip.Addr, bool) {
 	}
 	both, err := netip.ParseAddrPort(entry)
 	return both.Addr().Unmap().WithZone(""), err == nil
-}
-
-// PeerAddr returns the address at the other end of the connection.
-func PeerAddr(ctx *fasthttp.RequestCtx) netip.Addr {
-	if addr, ok := ctx.RemoteAddr().(*net.TCPAddr); ok {
-		return addr.AddrPort().Addr().Unmap().WithZone("")
-	}
-	return netip.Addr{}
 }
 
 // IsTrustedProxy reports whether an address is that of a trusted proxy.

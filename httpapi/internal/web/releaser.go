@@ -34,7 +34,7 @@ func ReleaseLimit(rq Request) string {
 
 // initialReleases returns the storage.From.Releases with which a command is first proposed. The previous release can't
 // decode that field, so it stays empty until this node has seen a protection. The state machine then refuses a sender
-// who has a name, and propose sends the command again.
+// who has a name, and repeatAsReleaser sends the command again.
 func initialReleases(rq Request, from storage.From) string {
 	isAnonymous := from.By.By == ""
 	if rq.Node.hasSeenProtection.Load() || isAnonymous && ReleaseLimit(rq) == storage.NoReleases && MayUseVersions(rq) {
@@ -43,9 +43,9 @@ func initialReleases(rq Request, from storage.From) string {
 	return ""
 }
 
-// propose commits a request. It repeats one that was refused only because it did not say that its sender is a releaser.
-func propose(ctx context.Context, rq Request, req storage.Request) (storage.Result, error) {
-	res, err := rq.Node.Store.Apply(ctx, req)
+// repeatAsReleaser commits req again if it was refused only because it did not say that its sender is a releaser.
+// Otherwise it returns res and err, the outcome of that attempt.
+func repeatAsReleaser(ctx context.Context, rq Request, req storage.Request, res storage.Result, err error) (storage.Result, error) {
 	if err == nil || req.From.Releases != "" || model.ReasonOf(res.Err()) != model.ReasonProtected {
 		return res, err
 	}

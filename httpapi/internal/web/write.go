@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -62,33 +63,84 @@ func (rq Request) WriteOptions() (key string, pre Precondition, err error) {
 
 // Apply commits a command to the store, and reports the command's log index in a response header.
 func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) {
-	if err := rq.CheckSpelling(); err != nil {
-		return storage.Result{}, err
-	}
-	if err := rq.Node.CheckStarted(); err != nil {
+	req, err := storeRequest(rq, cmd, id)
+	if err != nil {
 		return storage.Result{}, err
 	}
 	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
 	defer ctx.Release()
+	res, err := rq.Node.Store.Apply(ctx, req)
+	return finishWrite(ctx, rq, req, res, err)
+}
+
+// Write is one of the commands of ApplyEach, which fills in Result and Err.
+type Write struct {
+	Command storage.Command
+	ID      string
+	Result  storage.Result
+	Err     error
+}
+
+// ApplyEach is Apply for commands that don't depend on each other. They are committed concurrently and in any order, so
+// that they share log entries. A command that fails does not stop the others.
+func (rq Request) ApplyEach(writes []Write) {
+	ctx := rq.TimeoutContext(rq.Node.LiveConfig.Load().RequestTimeout)
+	defer ctx.Release()
+	requests := make([]storage.Request, len(writes))
+	var committing sync.WaitGroup
+	for i := range writes {
+		w := &writes[i]
+		if requests[i], w.Err = storeRequest(rq, w.Command, w.ID); w.Err == nil {
+			committing.Go(func() { w.Result, w.Err = rq.Node.Store.Apply(ctx, requests[i]) })
+		}
+	}
+	committing.Wait()
+	var last uint64
+	for i, req := range requests {
+		if w := &writes[i]; req.Command != nil {
+			w.Result, w.Err = finishWrite(ctx, rq, req, w.Result, w.Err)
+			last = max(last, w.Result.Index)
+		}
+	}
+	if last > 0 {
+		rq.SetIndex(last)
+	}
+}
+
+// storeRequest adds to a command who sends it, and with which rights.
+func storeRequest(rq Request, cmd storage.Command, id string) (_ storage.Request, err error) {
+	if err := rq.CheckSpelling(); err != nil {
+		return storage.Request{}, err
+	}
+	if err := rq.Node.CheckStarted(); err != nil {
+		return storage.Request{}, err
+	}
 	rq.SetAuditName(DocumentNameOf(cmd))
 	// gofail: var writeBefore struct{}
 	from := rq.commandOrigin(cmd)
-	var err error
 	if from.Projects, err = rq.ProjectLimit(cmd); err != nil {
-		return storage.Result{}, err
+		return storage.Request{}, err
 	}
 	if from.Projects != "" && id != "" {
 		id = CommandID(id, "of "+from.By.By) // keys are scoped to the caller
 	}
 	from.Releases = initialReleases(rq, from)
-	res, err := propose(ctx, rq, storage.Request{Command: cmd, ID: id, From: from})
+	return storage.Request{Command: cmd, ID: id, From: from}, nil
+}
+
+// finishWrite handles res and err, the outcome of the first attempt to commit req. It repeats a command that was
+// refused because the caller's rights were out of date, and notes the outcome in the response and the audit record.
+func finishWrite(ctx context.Context, rq Request, req storage.Request, res storage.Result, err error) (storage.Result, error) {
+	cmd, from := req.Command, &req.From
+	res, err = repeatAsReleaser(ctx, rq, req, res, err)
 	for err != nil && from.AccessIndex > 0 && res.Code == model.CodeUnavailable {
 		if from.AccessIndex, err = rq.reauthorize(ctx, from.AccessIndex); err == nil {
 			from.Projects, err = rq.ProjectLimit(cmd)
 		}
 		if err == nil {
-			from.Releases = initialReleases(rq, from)
-			res, err = propose(ctx, rq, storage.Request{Command: cmd, ID: id, From: from})
+			from.Releases = initialReleases(rq, *from)
+			res, err = rq.Node.Store.Apply(ctx, req)
+			res, err = repeatAsReleaser(ctx, rq, req, res, err)
 		}
 	}
 	if res.Index > 0 {
