@@ -20,12 +20,15 @@ type shopsOptions struct {
 	agents bool
 	// turns is how often each small change is made.
 	turns int
+	// aftermath is how long the leader takes to come to rest: a unit that runs gets two more polls and an inspection. A
+	// long release includes most of those and a short one none, so the processor time of both counts until then.
+	aftermath time.Duration
 }
 
 func suiteShops(agents bool) shopsOptions {
 	o := suitePlatform().whole
 	o.Clusters, o.Deployments, o.UnitsEach, o.Limit = 1000, 10, 1, 30*time.Minute
-	return shopsOptions{whole: o, agents: agents, turns: 5}
+	return shopsOptions{whole: o, agents: agents, turns: 5, aftermath: 30 * time.Second}
 }
 
 func smokeShops(agents bool) shopsOptions {
@@ -37,7 +40,7 @@ func smokeShops(agents bool) shopsOptions {
 // The figures that have a goal.
 const (
 	shopsTime     = "time until all run, large over small"
-	shopsCPU      = "leader CPU until all run, large over small"
+	shopsCPU      = "leader CPU until it is at rest, large over small"
 	shopsFaults   = "rollouts that failed, and clusters that became Unhealthy"
 	shopsFirst    = "time until the first site runs, over the whole time"
 	shopsMemory   = "leader peak memory"
@@ -63,7 +66,7 @@ func (o shopsOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	tenth := o.whole
 	tenth.Clusters = max(1, tenth.Clusters/10)
 	// A short release varies more, so it is measured before and after the long one.
-	before, err := releaseToShops(ctx, x, tenth, o.agents, nil)
+	before, err := releaseToShops(ctx, x, tenth, o.agents, o.aftermath, nil)
 	if err != nil {
 		return err
 	}
@@ -71,11 +74,11 @@ func (o shopsOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	if o.agents {
 		meanwhile = func(b *testbed) (func() error, error) { return o.prepareSmallChanges(ctx, x, b) }
 	}
-	large, err := releaseToShops(ctx, x, o.whole, o.agents, meanwhile)
+	large, err := releaseToShops(ctx, x, o.whole, o.agents, o.aftermath, meanwhile)
 	if err != nil {
 		return err
 	}
-	after, err := releaseToShops(ctx, x, tenth, o.agents, nil)
+	after, err := releaseToShops(ctx, x, tenth, o.agents, o.aftermath, nil)
 	if err != nil {
 		return err
 	}
@@ -88,7 +91,7 @@ func (o shopsOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	if o.agents {
 		return nil
 	}
-	killed, err := releaseToShops(ctx, x, o.whole, false, func(b *testbed) (func() error, error) {
+	killed, err := releaseToShops(ctx, x, o.whole, false, 0, func(b *testbed) (func() error, error) {
 		return func() error {
 			if err := bench.Pause(ctx, time.Duration(large.seconds/2*float64(time.Second))); err != nil {
 				return err

@@ -32,7 +32,7 @@ func (o shopsCostOptions) Describe() bench.Run { return o.whole.Describe("cost o
 func (o shopsCostOptions) Measure(ctx context.Context, x *bench.Trial) error {
 	var costs []float64
 	for range o.turns {
-		r, err := releaseToShops(ctx, x, o.whole, false, nil)
+		r, err := releaseToShops(ctx, x, o.whole, false, 0, nil)
 		if err != nil {
 			return err
 		}

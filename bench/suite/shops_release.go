@@ -19,9 +19,9 @@ type shopsRelease struct {
 	seconds, firstSite, cpu, peak, faults float64
 }
 
-// releaseToShops starts a fleet, and measures its first release. prepare may be nil. It is called before the
-// release, and its result once the first site runs.
-func releaseToShops(ctx context.Context, x *bench.Trial, o bench.OrchestrateOptions, agents bool, prepare func(*testbed) (func() error, error)) (r shopsRelease, _ error) {
+// releaseToShops starts a fleet, and measures its first release. The processor time includes the time aftermath after
+// all sites run. prepare may be nil. It is called before the release, and its result once the first site runs.
+func releaseToShops(ctx context.Context, x *bench.Trial, o bench.OrchestrateOptions, agents bool, aftermath time.Duration, prepare func(*testbed) (func() error, error)) (r shopsRelease, _ error) {
 	_, err := x.Host.Conduct(bench.Run{Name: x.Run.Name}, func(turn *bench.Trial) error {
 		b, err := openShops(ctx, turn, o, agents)
 		meanwhile := func() error { return nil }
@@ -41,11 +41,15 @@ func releaseToShops(ctx context.Context, x *bench.Trial, o bench.OrchestrateOpti
 				if err := meanwhile(); err != nil {
 					return err
 				}
-				return b.awaitShops(ctx, 1, o.Clusters)
+				if err := b.awaitShops(ctx, 1, o.Clusters); err != nil {
+					return err
+				}
+				r.seconds = time.Since(began).Seconds()
+				return bench.Pause(ctx, aftermath)
 			})
 			return err
 		})
-		if r.seconds = time.Since(began).Seconds(); err != nil {
+		if err != nil {
 			return err
 		}
 		x.Host.Logf("%s: %d sites run after %.1f s, with %.1f s of the leader's", x.Run.Name, o.Clusters, r.seconds, r.cpu)
