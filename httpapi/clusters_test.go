@@ -121,6 +121,24 @@ func TestClusterShapes(t *testing.T) {
 	a.must(a.get(clusters+"/none"), 404)
 }
 
+// Fault: the labels of a cluster came in another order with each request, so pages flickered and saved answers differed.
+// Expected: the keys of a map are sorted in every answer.
+func TestLabelsAreSorted(t *testing.T) {
+	t.Parallel()
+	a := start(t, options{})
+	var pairs []string
+	for key := 'a'; key <= 'p'; key++ {
+		pairs = append(pairs, fmt.Sprintf(`"%c":"1"`, key))
+	}
+	labels := `"labels":{` + strings.Join(pairs, ",") + "}"
+	a.must(a.do(call{"POST", clusters, `{"name":"edge-1","url":"http://127.0.0.1:1",` + labels + "}", nil}), 201)
+	for _, path := range []string{clusters, clusters + "/edge-1", "/api/v1/envs"} {
+		if got := a.must(a.get(path), 200).body; !strings.Contains(string(got), labels) {
+			t.Errorf("%s: got %s, want %s", path, got, labels)
+		}
+	}
+}
+
 func TestClusterLifecycle(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

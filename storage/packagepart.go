@@ -92,7 +92,7 @@ func split(document []byte) (splitPackage, error) {
 	if err := json.Unmarshal(document, &members); err != nil {
 		return splitPackage{}, err
 	}
-	head, err := json.Marshal(members.Others)
+	head, err := json.Marshal(members.Others, json.Deterministic(true))
 	if err != nil {
 		return splitPackage{}, err
 	}

@@ -114,7 +114,7 @@ func GetCluster(rq web.Request) error {
 		return web.ClusterMissing(info.Name)
 	}
 	spec.Health, spec.Units = &info.Health, &info.Units
-	body, err := json.Marshal(spec, jsonv1.OmitEmptyWithLegacySemantics(true))
+	body, err := json.Marshal(spec, json.Deterministic(true), jsonv1.OmitEmptyWithLegacySemantics(true))
 	if err != nil {
 		return fmt.Errorf("encode cluster: %w", err)
 	}
@@ -284,7 +284,7 @@ func answerHealth(rq web.Request, v any) error {
 	if !rq.Node.Config.Legacy {
 		return rq.AnswerValue(v)
 	}
-	body, err := json.Marshal(v)
+	body, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
 		return fmt.Errorf("encode answer: %w", err)
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// AnswerValue responds with 200 and a value as JSON. A nil slice becomes an empty array.
+// AnswerValue responds with 200 and a value as JSON. A nil slice becomes an empty array, and map keys are sorted.
 func (rq Request) AnswerValue(v any) error {
-	body, err := json.Marshal(v)
+	body, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {
 		return fmt.Errorf("encode answer: %w", err)
 	}

@@ -31,7 +31,7 @@ func (b *pooledBody) Close() error {
 // clusters is 150 KB, and the cost of such a response is dominated by the garbage that it creates.
 func (rq Request) AnswerLarge(v any) error {
 	body := bodyPool.Get().(*pooledBody)
-	if err := json.MarshalWrite(&body.Buffer, v); err != nil {
+	if err := json.MarshalWrite(&body.Buffer, v, json.Deterministic(true)); err != nil {
 		_ = body.Close()
 		return fmt.Errorf("encode answer: %w", err)
 	}

@@ -19,7 +19,8 @@ import type { Cluster, PlatformEvent, Unit } from "./types";
 
 export const clusterPath = (name: string): string => "/api/v1/clusters/" + encodeURIComponent(name);
 
-export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map((l) => l.join("="));
+/** Lists the labels as KEY=VALUE, in the order of their keys. */
+export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).sort(([a], [b]) => byName(a, b)).map((l) => l.join("="));
 
 export const nodesText = ({ health: h }: Cluster): string => (h.node_count == null ? "" : `${h.ready_nodes ?? "?"} of ${h.node_count}`);
 

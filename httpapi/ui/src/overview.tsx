@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { Next } from "./cells";
-import { isFrozen } from "./clusterdetails";
+import { isFrozen, labelsOf } from "./clusterdetails";
 import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
 import { useDay } from "./day";
@@ -276,7 +276,6 @@ function Outage({ clusters, deployments }: { clusters: Cluster[]; deployments: S
   const names = new Set(lost.map((c) => c.name));
   const unconfirmed = deployments.filter((d) => d.state === "unconfirmed" && d.clusters.some((c) => names.has(c))).length;
   if (lost.length <= mostNeeds && unconfirmed === 0) return null;
-  const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map(([key, value]) => `${key}=${value}`);
   const alive = new Set(clusters.filter((c) => c.health.status !== "Unhealthy").flatMap(labelsOf));
   const sizes = new Map<string, number>();
   for (const label of lost.flatMap(labelsOf)) if (!alive.has(label)) sizes.set(label, (sizes.get(label) ?? 0) + 1);
