@@ -1,7 +1,6 @@
 package remove
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,11 +13,9 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // deleteOptions are the flags of delete.
@@ -187,13 +184,6 @@ type deletion struct {
 	since uint64
 }
 
-// departure is a deployment whose units are being removed.
-type departure struct {
-	key string
-	// target, if not "", is the KIND/NAME to report as deleted once this deployment is gone.
-	target string
-}
-
 // delete deletes a target that is no part of a set.
 func (d *deletion) delete(ctx context.Context, t show.Target) error {
 	lost, err := d.lossOf(ctx, t)
@@ -310,99 +300,4 @@ func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.Wr
 		return apply.DeleteOwn(ctx, d.c, key, pkg, o)
 	}
 	return d.c.DeleteDeployment(ctx, key, o)
-}
-
-// waitGone waits until the deleted deployments disappear, which happens when their last unit is
-// gone.
-func (d *deletion) waitGone(ctx context.Context) error {
-	wait := cmp.Or(d.o.wait, cli.DefaultWait)
-	waiting, cancel := context.WithTimeoutCause(ctx, wait, progress.ErrWaitOver)
-	defer cancel()
-	remaining := d.remaining(waiting)
-	for len(d.leaving) > 0 {
-		next := d.leaving[0]
-		var back bool
-		var err error
-		if remaining == nil || remaining[next.key] {
-			back, err = d.waitOne(waiting, next.key)
-		}
-		switch {
-		case err == nil:
-			d.leaving = d.leaving[1:]
-			if back {
-				d.p.Errorf("deployment/%s stays: it was applied again\n", next.key)
-			} else if next.target != "" {
-				d.p.Printf("%s deleted\n", next.target)
-			}
-		case errors.Is(context.Cause(waiting), progress.ErrWaitOver):
-			return cli.Timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, next.key, d.left(ctx, next.key))
-		case model.CodeOf(err) != model.CodeGone:
-			return fmt.Errorf("wait for the deletion of deployment/%s: %w", next.key, err)
-		}
-	}
-	return nil
-}
-
-// left describes where a deployment still has units and why, as far as that is known.
-func (d *deletion) left(ctx context.Context, key string) string {
-	ctx, cancel := context.WithTimeout(ctx, show.AskingFor)
-	defer cancel()
-	units, err := d.c.ListUnits(ctx, key)
-	if err != nil || len(units) == 0 {
-		return ""
-	}
-	places := make([]string, len(units))
-	for i, u := range units {
-		places[i] = u.Cluster
-		if text := show.UnitText(u); text != "" {
-			places[i] += " (" + cli.Cell(text) + ")"
-		}
-	}
-	text := " in " + model.NameList(places)
-	if deployment, err := d.c.GetDeployment(ctx, key); err == nil {
-		for _, c := range deployment.Conditions {
-			if c.Type == model.ConditionReachable && c.Status == model.ConditionFalse {
-				text += ", " + cli.Cell(c.Message)
-			}
-		}
-	}
-	return text
-}
-
-// waitOne waits until a deployment is gone, or is back because it was applied again.
-func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
-	for {
-		back, err = d.readAndWatch(ctx, key)
-		if !errors.Is(err, progress.ErrReadAgain) && !progress.OutlastsOutage(ctx, err) {
-			return back, err
-		}
-	}
-}
-
-func (d *deletion) readAndWatch(ctx context.Context, key string) (back bool, err error) {
-	raw, meta, err := d.c.GetRaw(ctx, client.APIPath(client.Deployments, key), url.Values{"min_index": {cli.UintText(d.since)}})
-	if client.IsNotFound(err) || err == nil && d.backAgain(raw) {
-		return err == nil, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	stream := progress.WatchHints(ctx, d.c, meta.Index, 0, storage.KindDeployment)
-	defer stream.Close()
-	for {
-		change, err := stream.Next()
-		if err != nil {
-			return false, err
-		}
-		if change.Key == key && (change.Type == storage.EventDelete || d.backAgain(change.Document)) {
-			return change.Type != storage.EventDelete, nil
-		}
-	}
-}
-
-// backAgain reports whether the deployment was applied again in the meantime, which cancels the
-// delete.
-func (d *deletion) backAgain(raw []byte) bool {
-	deployment, err := model.ParseDeployment(raw)
-	return err == nil && deployment.DeletionRequestedAt == nil
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
@@ -16,12 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-const (
-	// deletionsAtOnce limits one request, because each deletion is a log entry.
-	deletionsAtOnce = 1000
-	// fewDepartures is the number of deployments up to which a request for each costs less than a list of all.
-	fewDepartures = 100
-)
+// deletionsAtOnce limits one request, because each deletion is a log entry.
+const deletionsAtOnce = 1000
 
 // loss is what is deleted with a target. collected says how far the changes of each deployment are saved.
 type loss struct {
@@ -140,22 +134,4 @@ func errorOf(t *plans.ItemResult) error {
 		return &apply.ForeignError{Owner: t.OwnerPackage}
 	}
 	return nil
-}
-
-// remaining returns the keys of all deployments that still exist, if many are leaving. Otherwise, or if that fails, it
-// returns nil, and each is asked for.
-func (d *deletion) remaining(ctx context.Context) map[string]bool {
-	if len(d.leaving) <= fewDepartures {
-		return nil
-	}
-	query := url.Values{"view": {"summary"}, "min_index": {cli.UintText(d.since)}}
-	listed, err := client.ListAll[model.DeploymentSummary](ctx, d.c, client.APIPath(client.Deployments), query)
-	if err != nil {
-		return nil
-	}
-	keys := make(map[string]bool, len(listed))
-	for i := range listed {
-		keys[listed[i].Key] = true
-	}
-	return keys
 }
