@@ -97,6 +97,42 @@ func TestManyDeploymentsTakeFewRequests(t *testing.T) {
 	}
 }
 
+// Fault: The wait for changed packages made two requests for each deployment, and the wait of delete one.
+// Expected: Both make a few, and end only when all is done.
+func TestWaitsForManyTakeFewRequests(t *testing.T) {
+	t.Parallel()
+	const count = 150
+	var text strings.Builder
+	for i := range count {
+		fmt.Fprintf(&text, "--- {name: p%[1]d, functions: [{key: F, provision_config: {container_image: 'app:1'}}],\n"+
+			" classes: [{key: K, function_bindings: [{name: f, function_key: F, stateless: true}]}],\n"+
+			" deployments: [{key: d%[1]d, class_key: K, target_envs: [oaas-1]}]}\n", i)
+	}
+	var requests atomic.Int64
+	run := commandsAt(t, startBetween(t, startNode(t), func(*http.Request, http.Handler) int {
+		requests.Add(1)
+		return 0
+	}))
+	run(cli.ExitOK, text.String(), "apply --wait=5m -f -")
+	changed := strings.ReplaceAll(text.String(), "app:1", "app:2")
+	for _, c := range []struct {
+		line, then, each string
+		want             int
+	}{
+		{"apply --wait=5m -f -", "get deployments -o json", "revision 2 ", count},
+		{"delete --yes --wait=5m -f -", "get units", "oaas-1", 0},
+	} {
+		requests.Store(0)
+		run(cli.ExitOK, changed, c.line)
+		if got := requests.Load(); got > count/3 {
+			t.Errorf("%s: got %d requests for %d deployments", c.line, got, count)
+		}
+		if got := strings.Count(run(cli.ExitOK, "", c.then), c.each); got != c.want {
+			t.Errorf("after %s: %s has %q %d times, want %d", c.line, c.then, c.each, got, c.want)
+		}
+	}
+}
+
 // Fault: A deployment moves between two packages that are far apart in a large set, and the first drops its class.
 // Expected: Both go into one batch, so the move needs neither --take-over nor --force.
 func TestAMoveAcrossBatches(t *testing.T) {

@@ -53,6 +53,8 @@ type appliedObject struct {
 	Generation   uint64 `json:"generation,omitzero"`
 	EndsRollback uint64 `json:"ends_rollback,omitzero"`
 	Owner        string `json:"owner,omitzero"`
+	// Contents is set only for a deployment in a batch; see contentsOf.
+	Contents []string `json:"contents,omitzero"`
 }
 
 // appliedPlan is the short form of a deployment's plan, without the reasons why each cluster was or was not chosen.
@@ -78,7 +80,8 @@ type appliedPlan struct {
 // field Would is empty if the deployment was not planned.
 type dependentPlan struct {
 	plans.DeploymentPlan
-	Generation uint64 `json:"generation"`
+	Generation uint64   `json:"generation"`
+	Contents   []string `json:"contents,omitzero"`
 }
 
 // applyAnswerBuilder builds the response to an apply from its prediction.
@@ -153,7 +156,7 @@ func (o *applyAnswerBuilder) describe(one *predictedObject, thing *appliedObject
 	case one.kind == manifest.KindDeployment:
 		planned, isPlanned, err := o.plan(one.name, o.a.Detail == manifest.DetailPlans)
 		if isPlanned {
-			thing.Plan = o.a.show(planned)
+			thing.Plan, thing.Contents = o.a.show(planned), o.contentsOf(planned)
 		}
 		return err
 	}
@@ -172,7 +175,7 @@ func (o *applyAnswerBuilder) describePackage(one *predictedObject, thing *applie
 		planned.ID = other.key
 		switch {
 		case o.a.isBatch:
-			thing.OtherPlans = append(thing.OtherPlans, dependentPlan{planned.Short(), other.generation})
+			thing.OtherPlans = append(thing.OtherPlans, dependentPlan{planned.Short(), other.generation, o.contentsOf(planned)})
 		case isPlanned && (planned.Reason != "" || slices.ContainsFunc(planned.Changes, plans.ChangesUnit)):
 			thing.OtherPlans = append(thing.OtherPlans, o.a.show(planned))
 		}
@@ -210,6 +213,19 @@ func (o *applyAnswerBuilder) plan(key string, explain bool) (_ plans.Answer, isP
 		}
 	}
 	return planned, true, err
+}
+
+// contentsOf returns the content ids of the planned units, for a batch that was stored. A changed package leaves the
+// generation of its deployments as it is, so these ids tell a client that waits whether a status is about the change.
+// It returns nil if the plan can't be carried out as it is.
+func (o *applyAnswerBuilder) contentsOf(p plans.Answer) (contents []string) {
+	if !o.a.isBatch || !o.Stored || p.Reason != "" || p.Waits != "" {
+		return nil
+	}
+	for i := range p.Units {
+		contents = append(contents, p.Units[i].Content())
+	}
+	return contents
 }
 
 // show returns the form of a plan that the client asked for. The planner does not know the clusters that this request

@@ -50,6 +50,9 @@ type ItemResult struct {
 	Effects    model.ClusterEffects `json:"effects"`
 	// Plan is a deployment's plan, in as much detail as the batch asked for.
 	Plan *model.Plan `json:"plan"`
+	// Contents has the model.UnitStatus.Content of each unit that the plan of a stored deployment asks for. It is empty if
+	// the server has not planned the deployment, or if the plan is on hold.
+	Contents []string `json:"contents"`
 	// OtherDeployments is set for a package. It lists the package's stored deployments that are not in the batch.
 	// Omitted counts those for which the server computed no plan.
 	OtherDeployments []AffectedDeployment `json:"others"`
@@ -74,6 +77,8 @@ func (t *ItemResult) IsChange() bool {
 type AffectedDeployment struct {
 	model.Plan
 	Generation uint64 `json:"generation"`
+	// Contents is as in ItemResult.
+	Contents []string `json:"contents"`
 }
 
 // timePerChange is the extra time that a batch gets for each document or deletion, on top of the request timeout.

@@ -101,6 +101,7 @@ func (r *report) tellDeployment(t *plans.ItemResult, result client.WriteResult, 
 	outcome := r.outcomes[r.packages[t.Name]]
 	r.Deployments = append(r.Deployments, progress.Applied{
 		Key: t.Name, Index: index, Generation: t.Generation, Repackaged: outcome != "" && outcome != "unchanged", Changed: t.IsChange(),
+		Contents: t.Contents,
 	})
 	if t.Plan != nil && (t.Plan.Reason != "" || t.Plan.Waits != "") {
 		r.troubled[t.Name] = true
@@ -129,7 +130,7 @@ func (r *report) tellFollowers(answer plans.ApplyResult) {
 			if d.Would != "" && len(d.Changes) == 0 {
 				continue
 			}
-			r.followers = append(r.followers, progress.Applied{Key: d.ID, Index: answer.Index, Generation: d.Generation, Repackaged: true})
+			r.followers = append(r.followers, progress.Applied{Key: d.ID, Index: answer.Index, Generation: d.Generation, Repackaged: true, Contents: d.Contents})
 			switch {
 			case d.Would == "":
 				r.p.Errorf("deployment/%s is not in the files, but may roll out the change of its package\n", d.ID)

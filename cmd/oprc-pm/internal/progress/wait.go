@@ -387,6 +387,8 @@ type Applied struct {
 	Repackaged bool
 	// Changed is true if the write changed the deployment.
 	Changed bool
+	// Contents identifies the units that the write has asked for, if the server has said so.
+	Contents []string
 }
 
 // PrintUnits prints the table of what was applied.

@@ -185,6 +185,9 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	if d := r.deployments[key]; applied.Changed && d.ObservedGeneration >= applied.Generation && unplanned(d) == "" {
 		return true, nil
 	}
+	if r.hasAppliedUnits(key) {
+		return true, nil
+	}
 	planned, err := plans.Get(ctx, r.c, key)
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.IsNotFound(err) {
 		return false, fmt.Errorf("plan deployment/%s: %w", key, err)
@@ -210,6 +213,22 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	applied.Repackaged = false
 	r.applied[key] = applied
 	return true, nil
+}
+
+// hasAppliedUnits reports whether the revision in a deployment's status has all the units that the write has asked for.
+// That is the usual end of a rollout, and needs no request.
+func (r *rollout) hasAppliedUnits(key string) bool {
+	d, wanted := r.deployments[key], r.applied[key].Contents
+	if len(wanted) == 0 || d.RolloutStatus == nil || unplanned(d) != "" {
+		return false
+	}
+	running := map[string]bool{}
+	for _, u := range r.units[key] {
+		if u.Phase == model.UnitRunning && u.Runs == "" && u.Revision == d.RolloutStatus.Revision {
+			running[u.Content()] = true
+		}
+	}
+	return !slices.ContainsFunc(wanted, func(content string) bool { return !running[content] })
 }
 
 // runs reports whether a deployment's rollout is complete.
