@@ -26,12 +26,13 @@ func Topology(rq web.Request) error {
 	if source == "zenoh" {
 		return answerDataPlane(rq, cluster)
 	}
-	var deployments []model.Deployment
+	var graph *topology
+	clusters := rq.Node.Clusters.Clusters()
 	err = rq.Read(func(r storage.Reader) error {
-		deployments = deployments[:0]
+		graph = newTopology(clusters)
 		return storage.ListDeployments(r, storage.DeploymentQuery{}, "", func(_ string, doc []byte) (bool, error) {
 			d, err := model.ParseDeployment(doc)
-			deployments = append(deployments, d)
+			graph.add(d)
 			return true, err
 		})
 	})
@@ -39,10 +40,6 @@ func Topology(rq web.Request) error {
 		return err
 	}
 	now := time.Now()
-	graph := newTopology(rq.Node.Clusters.Clusters())
-	for _, d := range deployments {
-		graph.add(d)
-	}
 	return rq.AnswerValue(graph.snapshot(&model.TopologyTime{Seconds: now.Unix(), Nanos: int32(now.Nanosecond())}))
 }
 
