@@ -43,3 +43,31 @@ func TestWaitLooksAtWhatChanged(t *testing.T) { // not parallel: it counts the a
 		t.Errorf("got %.0f allocations among 1,000 deployments, want about %.0f, as among 100", large, small)
 	}
 }
+
+// Fault: The wait takes an old status for that of the changed package, because it no longer asks for the plan.
+// Expected: Only running units with the applied content count, and only if they belong to the revision of the status.
+func TestOnlyTheAppliedUnitsEndAWait(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change func(*model.UnitStatus)
+		want   bool
+	}{
+		"changed in place":    {func(*model.UnitStatus) {}, true},
+		"replaced":            {func(u *model.UnitStatus) { u.ID, u.StandsFor = "new", "" }, true},
+		"the old content":     {func(u *model.UnitStatus) { u.StandsFor = "" }, false},
+		"not yet accepted":    {func(u *model.UnitStatus) { u.Runs = "old" }, false},
+		"not yet running":     {func(u *model.UnitStatus) { u.Phase = model.UnitDeploying }, false},
+		"ahead of the status": {func(u *model.UnitStatus) { u.Revision = 3 }, false},
+	} {
+		u := model.UnitStatus{ID: "old", StandsFor: "new", Phase: model.UnitRunning, Revision: 2}
+		c.change(&u)
+		var d model.Deployment
+		d.RolloutStatus = &model.RolloutStatus{Phase: model.RolloutComplete, Revision: 2}
+		r := &rollout{applied: map[string]Applied{"d": {Repackaged: true, Contents: []string{"new"}}}}
+		r.reset()
+		r.deployments["d"], r.units["d"] = d, map[string]model.UnitStatus{"a/" + u.ID: u}
+		if got := r.hasAppliedUnits("d"); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
