@@ -29,7 +29,7 @@ type Options struct {
 	Smoke bool
 }
 
-// DefaultOptions returns options for a run of about twenty minutes on two processors.
+// DefaultOptions returns options for a run of about two hours on two processors.
 func DefaultOptions() Options {
 	return Options{
 		Warmup: 400 * time.Millisecond, Turn: 1500 * time.Millisecond, Turns: 3,
