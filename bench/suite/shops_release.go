@@ -88,9 +88,10 @@ func persistentPackage(name string, keys []string, imageTag int, settings string
 		name, strings.Join(classes, ","), strings.Join(functions, ","), strings.Join(deployments, ","))
 }
 
-// post sends a request to the first node.
+// post sends a request to the first node. It waits as long as for a release, because the node may get only a part of
+// a processor.
 func (b *testbed) post(ctx context.Context, path string, body []byte) error {
-	_, err := bench.Send(ctx, b.Addr(), b.Host.Timeout(), fasthttp.MethodPost, path, body)
+	_, err := bench.Send(ctx, b.Addr(), b.Options.Limit, fasthttp.MethodPost, path, body)
 	return err
 }
 
