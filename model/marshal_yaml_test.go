@@ -2,6 +2,7 @@ package model_test
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v4"
@@ -23,6 +24,9 @@ func TestMarshalYAML(t *testing.T) {
 		{"looks_like_another_type", []string{"80", "1.0", "true", "null", "~", "", "yes", "off", "0x50", "1:20", "2026-01-02", "-", ".inf"},
 			"- \"80\"\n- \"1.0\"\n- \"true\"\n- \"null\"\n- \"~\"\n- \"\"\n- \"yes\"\n- \"off\"\n- \"0x50\"\n- \"1:20\"\n- \"2026-01-02\"\n- \"-\"\n- \".inf\"\n"},
 		{"lines", []string{"one\ntwo\n"}, "- |\n  one\n  two\n"},
+		{"nested_lines", json.RawMessage(`{"l":[{"t":"one\n\ntwo"},["a: b"," x\ny\n\n"]]}`), "l:\n  - t: |-\n      one\n\n      two\n  - - 'a: b'\n    - |2+\n       x\n      y\n\n"},
+		{"long_line", []string{strings.Repeat("a ", 100) + "z"}, "- " + strings.Repeat("a ", 100) + "z\n"},
+		{"long_name", []map[string]int{{strings.Repeat("a", 129): 1}}, "- ? " + strings.Repeat("a", 129) + "\n  : 1\n"},
 		{"control", []string{"a\x00b"}, "- \"a\\0b\"\n"},
 		{"struct", model.NFRRequirements{Availability: ptr(0.5)}, "min_throughput_rps: null\navailability: 0.5\ncpu_utilization_target: null\n"},
 	}
@@ -80,17 +84,18 @@ func TestMarshalYAMLErrors(t *testing.T) {
 	}
 }
 
-// FuzzMarshalYAML checks that any text, as a value and as a name, comes back
+// FuzzMarshalYAML checks that any text, as a value and as a name at several depths, comes back
 // from YAML as it was.
 func FuzzMarshalYAML(f *testing.F) {
 	for _, text := range []string{
 		"", "a", " a", "a ", "\ta", "a\n", "\na", "a\n\n", "\n", " a\nb", "a\n b\n", "a \nb", "#a", "a # b", "a: b", "- a", "? a", "*a", "&a",
 		"!a", "|", ">", "%", "@", "`", "'", `"`, "{a}", "[a]", "a,b", "\u0085", "\u2028", "\ufeff", "\x7f", "é", "😀", "<<", "=", "1e3", "0b1", "---", "...", "a\r\nb", "a\tb",
+		"a:b", "a:", "a@b", "_", "/", "Null", "NaN", "e1", strings.Repeat("a", 129), strings.Repeat("a ", 600),
 	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		in := map[string][]string{text: {text}}
+		in := map[string]any{text: []any{text, []any{text}, map[string]any{text: map[string]any{text: text, text + "z": []any{}}}, text}}
 		data, err := model.MarshalYAML(in)
 		if err != nil {
 			return
@@ -99,6 +104,6 @@ func FuzzMarshalYAML(f *testing.F) {
 		if err := yaml.Unmarshal(data, &out); err != nil {
 			t.Fatalf("%v in %q", err, data)
 		}
-		wantEqual(t, out, any(map[string]any{text: []any{text}}))
+		wantEqual(t, out, any(in))
 	})
 }

@@ -1,9 +1,6 @@
 package decode
 
-import (
-	"bytes"
-	"math"
-)
+import "bytes"
 
 // Reader yields the documents of an input, and then io.EOF.
 type Reader interface {
@@ -40,11 +37,6 @@ func detectJSON(text []byte) (isJSON bool, fault error) {
 // limits. known maps quoted names of members to the names, and may be nil.
 func OpenJSON(text []byte, each bool, known map[string]string) Reader {
 	return newJSONReader(text, newBudget(), each, known)
-}
-
-// ReadOwnJSON reads one value that this program has encoded, so no limit applies.
-func ReadOwnJSON(text []byte) (Part, error) {
-	return newJSONReader(text, budget{values: math.MaxInt, bytes: math.MaxInt}, false, nil).Next()
 }
 
 // YAMLOptions says how openYAML reads a text.
