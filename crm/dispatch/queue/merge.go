@@ -27,7 +27,7 @@ func (q *WorkQueue) Split(key string) {
 	if len(q.parts[owner]) == 0 {
 		delete(q.parts, owner)
 	}
-	q.push(key, true)
+	q.push(key, laneChanged)
 }
 
 // Owner returns the key that key was merged into, or key itself if it is not merged.

@@ -12,8 +12,10 @@ import (
 // WorkQueue hands out keys to workers. Only one worker has a key at a time. If a key is added while a worker has it, it
 // is handed out again afterward. Keys can be added with a delay; all delays share one timer.
 //
-// Urgent keys, whose deployments have changed, go before routine keys, so a periodic resync of all deployments does not
-// delay a user's change. Routine keys still get a fixed share, so they do not starve.
+// A key waits in a lane. Keys whose delay has passed go first, because they continue work that has begun: when thousands
+// of deployments change at once, the first ones finish before the last ones begin, and few are under way at a time.
+// Keys whose deployments have changed go before routine keys, so a periodic resync of all deployments does not delay a
+// user's change. Each lane has a fixed least share, so none starves.
 //
 // client-go's workqueue does not fit: its Add takes no priority, it cannot cancel a delay, and a node that loses
 // leadership could not wait for its timer goroutine to exit.
@@ -22,18 +24,16 @@ type WorkQueue struct {
 	wake chan struct{}
 
 	// mu guards everything below; ready is signaled under it.
-	mu      sync.Mutex
-	ready   sync.Cond
-	urgent  []string
-	routine []string
-	// queued holds the keys in urgent (true) or routine (false). A key that is promoted to urgent
-	// is in both lists, and its entry in routine is skipped.
-	queued map[string]bool
-	// pops counts the keys handed out, see routineShare.
+	mu    sync.Mutex
+	ready sync.Cond
+	lanes [lanes][]string
+	// queued holds the lanes in which each key waits. The first lane to reach it hands it out, and the others skip it.
+	queued map[string]laneSet
+	// pops counts the keys handed out, see shareCycle.
 	pops   int
 	active map[string]bool
-	// again holds the active keys to queue again when they are done, with their urgency.
-	again   map[string]bool
+	// again holds the active keys to queue again when they are done, with their lanes.
+	again   map[string]laneSet
 	delays  delayHeap
 	delayed map[string]*delay
 	// owners maps each merged key to the key that it was merged into. parts is the reverse map, with sorted values.
@@ -42,13 +42,26 @@ type WorkQueue struct {
 	closed bool
 }
 
+// lane is the reason why a key is queued. A lower one goes first.
+type lane int
+
+const (
+	laneDue lane = iota
+	laneChanged
+	laneRoutine
+	lanes
+)
+
+// laneSet says for each lane whether a key is in it.
+type laneSet [lanes]bool
+
 // NewWorkQueue returns an empty queue. Delayed keys are handed out only while RunTimer runs.
 func NewWorkQueue() *WorkQueue {
 	q := &WorkQueue{
 		wake:    make(chan struct{}, 1),
-		queued:  map[string]bool{},
+		queued:  map[string]laneSet{},
 		active:  map[string]bool{},
-		again:   map[string]bool{},
+		again:   map[string]laneSet{},
 		delayed: map[string]*delay{},
 		owners:  map[string]string{},
 		parts:   map[string][]string{},
@@ -57,53 +70,49 @@ func NewWorkQueue() *WorkQueue {
 	return q
 }
 
-// Add queues a key as urgent.
+// Add queues a key whose deployment has changed.
 func (q *WorkQueue) Add(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.push(key, true)
+	q.push(key, laneChanged)
 }
 
 // AddRoutine queues a key with low priority.
 func (q *WorkQueue) AddRoutine(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.push(key, false)
+	q.push(key, laneRoutine)
 }
 
-func (q *WorkQueue) push(key string, urgent bool) {
+func (q *WorkQueue) push(key string, l lane) {
 	if q.closed {
 		return
 	}
 	key = q.owner(key)
+	waiting := q.queued
 	if q.active[key] {
-		q.again[key] = q.again[key] || urgent
+		waiting = q.again
+	}
+	in := waiting[key]
+	if in[l] {
 		return
 	}
-	present, isQueued := q.queued[key]
-	if isQueued && (present || !urgent) {
-		return
+	in[l] = true
+	waiting[key] = in
+	if !q.active[key] {
+		q.lanes[l] = append(q.lanes[l], key)
+		q.ready.Signal()
 	}
-	q.queued[key] = urgent
-	if urgent {
-		q.urgent = append(q.urgent, key)
-	} else {
-		q.routine = append(q.routine, key)
-	}
-	q.ready.Signal()
 }
 
 // AddAfter queues a key after a delay. If a key has several delays, the shortest applies. Handing
 // out the key cancels them.
 func (q *WorkQueue) AddAfter(key string, after time.Duration) {
-	if after <= 0 {
-		q.Add(key)
-		return
-	}
 	due := time.Now().Add(after)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed {
+	if after <= 0 || q.closed {
+		q.push(key, laneDue)
 		return
 	}
 	key = q.owner(key)
@@ -143,33 +152,28 @@ func (q *WorkQueue) Next() (key string, ok bool) {
 	}
 }
 
-// routineShare keeps routine keys from starving: every routineShare-th key that is handed out is a routine key, if one
-// is waiting.
-const routineShare = 10
+// shareCycle keeps the lanes from starving: of so many keys that are handed out, one is from the changed keys and one
+// from the routine keys, if any are waiting. A changed deployment takes about four further reconciles, so the rest is
+// enough to finish the deployments as fast as they begin.
+const shareCycle = 10
 
 func (q *WorkQueue) pop() (string, bool) {
 	q.pops++
-	if q.pops%routineShare == 0 {
-		if key, ok := q.popRoutine(); ok {
-			return key, true
-		}
+	first := laneDue
+	switch q.pops % shareCycle {
+	case 0:
+		first = laneRoutine
+	case shareCycle / 2:
+		first = laneChanged
 	}
-	if len(q.urgent) > 0 {
-		key := q.urgent[0]
-		q.urgent = q.urgent[1:]
-		delete(q.queued, key)
-		return key, true
-	}
-	return q.popRoutine()
-}
-
-func (q *WorkQueue) popRoutine() (string, bool) {
-	for len(q.routine) > 0 {
-		key := q.routine[0]
-		q.routine = q.routine[1:]
-		if urgent, isQueued := q.queued[key]; isQueued && !urgent {
-			delete(q.queued, key)
-			return key, true
+	for _, l := range [...]lane{first, laneDue, laneChanged, laneRoutine} {
+		for len(q.lanes[l]) > 0 {
+			key := q.lanes[l][0]
+			q.lanes[l] = q.lanes[l][1:]
+			if q.queued[key][l] {
+				delete(q.queued, key)
+				return key, true
+			}
 		}
 	}
 	return "", false
@@ -180,10 +184,12 @@ func (q *WorkQueue) Done(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.active, key)
-	if urgent, again := q.again[key]; again {
-		delete(q.again, key)
-		q.push(key, urgent)
+	for l, isIn := range q.again[key] {
+		if isIn {
+			q.push(key, lane(l))
+		}
 	}
+	delete(q.again, key)
 }
 
 // Close shuts down the queue: Next returns false to every worker.
@@ -223,7 +229,7 @@ func (q *WorkQueue) releaseDue(now time.Time) time.Duration {
 		}
 		d := heap.Pop(&q.delays).(*delay)
 		delete(q.delayed, d.key)
-		q.push(d.key, true)
+		q.push(d.key, laneDue)
 	}
 	return time.Hour
 }

@@ -79,6 +79,55 @@ func TestQueuePrefersWhatHappened(t *testing.T) {
 	}
 }
 
+// When many deployments change at once, the further steps of the first ones go before the first steps of the others.
+func TestQueueFinishesWhatHasBegun(t *testing.T) {
+	t.Parallel()
+	q := NewWorkQueue()
+	const deployments, steps = 1000, 5
+	for i := range deployments {
+		q.Add(fmt.Sprint(i))
+	}
+	underWay, most := map[string]int{}, 0
+	for range deployments * steps {
+		key, _ := q.Next()
+		if underWay[key]++; underWay[key] < steps {
+			q.AddAfter(key, 0)
+		} else {
+			delete(underWay, key)
+		}
+		q.Done(key)
+		most = max(most, len(underWay))
+	}
+	if most > 2 || q.Depth() != 0 {
+		t.Errorf("got up to %d deployments under way and %d left, want at most 2 and none", most, q.Depth())
+	}
+}
+
+func TestNoLaneStarves(t *testing.T) {
+	t.Parallel()
+	q := NewWorkQueue()
+	for i := range 1000 {
+		q.AddAfter(fmt.Sprint(i), 0)
+	}
+	q.AddRoutine("routine")
+	q.Add("changed")
+	q.Add("999") // it need not wait for the other due keys any more
+	at := map[string]int{}
+	for turn := 1; q.Depth() > 0; turn++ {
+		key, _ := q.Next()
+		if at[key] != 0 {
+			t.Errorf("%s was handed out twice", key)
+		}
+		at[key] = turn
+		q.Done(key)
+	}
+	for key, latest := range map[string]int{"routine": shareCycle, "changed": shareCycle, "999": 2 * shareCycle} {
+		if at[key] == 0 || at[key] > latest {
+			t.Errorf("%s: got turn %d, want 1 to %d", key, at[key], latest)
+		}
+	}
+}
+
 func TestQueueDelays(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
