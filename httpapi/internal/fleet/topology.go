@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -31,8 +32,9 @@ func Topology(rq web.Request) error {
 	err = rq.Read(func(r storage.Reader) error {
 		graph = newTopology(clusters)
 		return storage.ListDeployments(r, storage.DeploymentQuery{}, "", func(_ string, doc []byte) (bool, error) {
-			d, err := model.ParseDeployment(doc)
-			graph.add(d)
+			var d graphDeployment
+			err := storage.DecodeFields(doc, &d)
+			graph.add(&d)
 			return true, err
 		})
 	})
@@ -65,18 +67,43 @@ const (
 
 var nodeStates = []string{nodeHealthy, nodeUnknown, nodeDegraded, nodeUnhealthy}
 
-// topology is a graph under construction. It contains each node and edge once.
+// topology is a graph under construction. It contains each node once, and an edge as often as it was added.
 type topology struct {
 	// health holds the health of each cluster, as a node state.
 	health map[string]string
-	nodes  map[string]*model.TopologyNode
-	edges  map[edge]bool
+	nodes  map[string]*graphNode
 }
 
-type edge struct{ from, to string }
+// graphNode is a node with its edges.
+type graphNode struct {
+	model.TopologyNode
+	// rank is the position of its type in nodeTypes, and once the nodes are sorted, its own position.
+	rank int
+	to   []*graphNode
+}
+
+// nodeTypes are the types of nodes, in the order of the answer.
+var nodeTypes = []string{"package", "class", "function", "environment"}
+
+// graphDeployment has the fields of a stored deployment that the graph shows.
+type graphDeployment struct {
+	PackageName string                    `json:"package_name"`
+	ClassKey    string                    `json:"class_key"`
+	Condition   model.DeploymentCondition `json:"condition"`
+	TargetEnvs  []string                  `json:"target_envs"`
+	Functions   []struct {
+		Key string `json:"function_key"`
+	} `json:"functions"`
+	ODGM struct {
+		PartitionCount *uint32 `json:"partition_count"`
+	} `json:"odgm"`
+	Status struct {
+		SelectedEnvs []string `json:"selected_envs"`
+	} `json:"status"`
+}
 
 func newTopology(clusters []model.ClusterInfo) *topology {
-	t := &topology{health: map[string]string{}, nodes: map[string]*model.TopologyNode{}, edges: map[edge]bool{}}
+	t := &topology{health: map[string]string{}, nodes: map[string]*graphNode{}}
 	for _, c := range clusters {
 		t.health[c.Name] = clusterState(c.Health.Status)
 	}
@@ -95,7 +122,7 @@ func clusterState(status string) string {
 	return nodeUnknown
 }
 
-func deploymentState(d model.Deployment) string {
+func deploymentState(d *graphDeployment) string {
 	switch d.Condition {
 	case model.DeploymentRunning:
 		return nodeHealthy
@@ -107,33 +134,33 @@ func deploymentState(d model.Deployment) string {
 
 // add puts a deployment into the graph: its package, class, functions and
 // environments.
-func (t *topology) add(d model.Deployment) {
+func (t *topology) add(d *graphDeployment) {
 	state := deploymentState(d)
 	pkg := t.node("package::"+d.PackageName, "package", state, nil)
 	class := t.classNode(d, state)
-	t.join(pkg, class)
+	pkg.to = append(pkg.to, class)
 	for _, f := range d.Functions {
-		function := t.node("function::"+d.ClassKey+"::"+f.FunctionKey, "function", state, map[string]string{"class": d.ClassKey})
-		t.join(class, function)
+		function := t.node("function::"+d.ClassKey+"::"+f.Key, "function", state, map[string]string{"class": d.ClassKey})
+		class.to = append(class.to, function)
 	}
 	for _, env := range environmentNames(d) {
 		health, known := t.health[env]
 		if !known {
 			health = nodeUnknown
 		}
-		t.join(class, t.node("env::"+env, "environment", health, map[string]string{"name": env}))
+		class.to = append(class.to, t.node("env::"+env, "environment", health, map[string]string{"name": env}))
 	}
 }
 
 // classNode returns the node of a deployment's class. Existing clients identify it by the class
 // name alone, so a class with the same name in another package gets a longer id.
-func (t *topology) classNode(d model.Deployment, state string) *model.TopologyNode {
+func (t *topology) classNode(d *graphDeployment, state string) *graphNode {
 	id := "class::" + d.ClassKey
 	if other, taken := t.nodes[id]; taken && other.Metadata["package"] != d.PackageName {
 		id = "class::" + d.PackageName + "." + d.ClassKey
 	}
 	metadata := map[string]string{"package": d.PackageName}
-	if d.ODGM != nil && d.ODGM.PartitionCount != nil {
+	if d.ODGM.PartitionCount != nil {
 		metadata["partitions"] = strconv.FormatUint(uint64(*d.ODGM.PartitionCount), 10)
 	}
 	node := t.node(id, "class", state, metadata)
@@ -142,8 +169,8 @@ func (t *topology) classNode(d model.Deployment, state string) *model.TopologyNo
 }
 
 // environmentNames returns a deployment's targets or, if it has none, the environments that the planner has selected.
-func environmentNames(d model.Deployment) []string {
-	if len(d.TargetEnvs) > 0 || d.Status == nil {
+func environmentNames(d *graphDeployment) []string {
+	if len(d.TargetEnvs) > 0 {
 		return d.TargetEnvs
 	}
 	return d.Status.SelectedEnvs
@@ -151,10 +178,11 @@ func environmentNames(d model.Deployment) []string {
 
 // node returns a node, and creates it if it is new. The node shows the worst state that it was
 // given.
-func (t *topology) node(id, kind, state string, metadata map[string]string) *model.TopologyNode {
+func (t *topology) node(id, kind, state string, metadata map[string]string) *graphNode {
 	node, known := t.nodes[id]
 	if !known {
-		node = &model.TopologyNode{ID: id, NodeType: kind, Status: state, Metadata: metadata, DeployedClasses: []string{}}
+		node = &graphNode{rank: slices.Index(nodeTypes, kind)}
+		node.TopologyNode = model.TopologyNode{ID: id, NodeType: kind, Status: state, Metadata: metadata, DeployedClasses: []string{}}
 		t.nodes[id] = node
 	}
 	if slices.Index(nodeStates, state) > slices.Index(nodeStates, node.Status) {
@@ -163,28 +191,20 @@ func (t *topology) node(id, kind, state string, metadata map[string]string) *mod
 	return node
 }
 
-func (t *topology) join(from, to *model.TopologyNode) { t.edges[edge{from.ID, to.ID}] = true }
-
 // snapshot returns the graph, packages first, then classes, functions and
 // environments.
 func (t *topology) snapshot(at *model.TopologyTime) model.TopologySnapshot {
-	s := model.TopologySnapshot{Nodes: []model.TopologyNode{}, Edges: []model.TopologyEdge{}, Timestamp: at}
-	kinds := []string{"package", "class", "function", "environment"}
-	for _, node := range t.nodes {
-		s.Nodes = append(s.Nodes, *node)
+	nodes := slices.SortedFunc(maps.Values(t.nodes), func(a, b *graphNode) int { return cmp.Or(a.rank-b.rank, strings.Compare(a.ID, b.ID)) })
+	s := model.TopologySnapshot{Nodes: make([]model.TopologyNode, len(nodes)), Edges: make([]model.TopologyEdge, 0, len(nodes)), Timestamp: at}
+	for i, node := range nodes {
+		s.Nodes[i], node.rank = node.TopologyNode, i
 	}
-	slices.SortFunc(s.Nodes, func(a, b model.TopologyNode) int {
-		return cmp.Or(cmp.Compare(slices.Index(kinds, a.NodeType), slices.Index(kinds, b.NodeType)), cmp.Compare(a.ID, b.ID))
-	})
-	rank := map[string]int{}
-	for i, node := range s.Nodes {
-		rank[node.ID] = i
-	}
-	edges := slices.SortedFunc(maps.Keys(t.edges), func(a, b edge) int {
-		return cmp.Or(cmp.Compare(rank[a.from], rank[b.from]), cmp.Compare(rank[a.to], rank[b.to]))
-	})
-	for _, e := range edges {
-		s.Edges = append(s.Edges, model.TopologyEdge{FromID: e.from, ToID: e.to, Metadata: map[string]string{}})
+	none := map[string]string{}
+	for _, from := range nodes {
+		slices.SortFunc(from.to, func(a, b *graphNode) int { return a.rank - b.rank })
+		for _, to := range slices.Compact(from.to) {
+			s.Edges = append(s.Edges, model.TopologyEdge{FromID: from.ID, ToID: to.ID, Metadata: none})
+		}
 	}
 	return s
 }
