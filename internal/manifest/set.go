@@ -54,6 +54,18 @@ func (s *Set) Add(m model.Manifest) {
 	s.NotePrinted(m.Printed())
 }
 
+// Grow makes room for the packages and deployments of manifests. They are large values, and a list that grows one by
+// one leaves four times its size as garbage.
+func (s *Set) Grow(manifests []model.Manifest) {
+	packages, deployments := 0, 0
+	for i := range manifests {
+		if deployments += len(manifests[i].Deployments); manifests[i].Package != nil {
+			packages++
+		}
+	}
+	s.Packages, s.Deployments = slices.Grow(s.Packages, packages), slices.Grow(s.Deployments, deployments)
+}
+
 // NotePrinted remembers which state of a stored document the one with the KIND/NAME id is a copy of, if it is one.
 func (s *Set) NotePrinted(id string, p model.Printed) {
 	if p.Generation == 0 {

@@ -15,13 +15,21 @@ type view struct {
 	// layers are newest first; those without changes are left out.
 	layers []*layer
 	bucket *bbolt.Bucket
+	// file is the cursor of Get, made on first use. A new one for each key would allocate its path through the tree.
+	file *bbolt.Cursor
 }
 
 func (v *view) Get(key []byte) ([]byte, error) {
 	if value, known := v.changed(key); known {
 		return value, nil
 	}
-	return v.bucket.Get(key), nil
+	if v.file == nil {
+		v.file = v.bucket.Cursor()
+	}
+	if found, value := v.file.Seek(key); bytes.Equal(found, key) {
+		return value, nil
+	}
+	return nil, nil
 }
 
 // changed returns the value of key in the layers, if any layer has it.
@@ -71,28 +79,16 @@ type transaction struct {
 	version uint64
 	// idle are unused cursors, kept because the commands of a transaction make many short scans.
 	idle []*merge
-	// file is the cursor for single-key lookups in the file, which many commands need.
-	file *bbolt.Cursor
 }
 
 // newTransaction returns a transaction that writes to own, a private layer on top of frozen and
 // bucket.
 func newTransaction(own, frozen *layer, bucket *bbolt.Bucket) *transaction {
-	t := &transaction{own: own, view: view{layers: []*layer{own}, bucket: bucket}, file: bucket.Cursor()}
+	t := &transaction{own: own, view: view{layers: []*layer{own}, bucket: bucket}}
 	if !frozen.empty() {
 		t.layers = append(t.layers, frozen)
 	}
 	return t
-}
-
-func (t *transaction) Get(key []byte) ([]byte, error) {
-	if value, known := t.changed(key); known {
-		return value, nil
-	}
-	if found, value := t.file.Seek(key); bytes.Equal(found, key) {
-		return value, nil
-	}
-	return nil, nil
 }
 
 func (t *transaction) Put(key, value []byte) error {

@@ -131,6 +131,7 @@ func (a *applyRequest) readText(body []byte, format model.Format) error {
 	if err != nil {
 		return err
 	}
+	a.Grow(documents)
 	for i := range documents {
 		m := &documents[i]
 		if len(m.Projects) > 0 {

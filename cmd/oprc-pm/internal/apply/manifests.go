@@ -57,6 +57,7 @@ func (p commands) loadManifests(ctx context.Context, from Source, stored bool, m
 			}
 			found, err := model.DecodeManifestsToApply(data, formatOf(file))
 			problems = append(problems, inFile(file, err)...)
+			set.Grow(found)
 			for _, m := range found {
 				problems = append(problems, p.unknownFields(&set.unknown, file, m, from.Strict)...)
 				if len(m.Projects) > 0 {
