@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -332,5 +334,37 @@ func TestRefresh(t *testing.T) {
 	// No CRM is probed unless the caller requests it.
 	if health := decode[model.ClusterHealth](t, a.must(a.get("/api/v1/envs/good/health"), 200).body); health.Status != model.ClusterUnknown {
 		t.Errorf("health from memory: %+v", health)
+	}
+}
+
+// countedLists counts how often all clusters are listed with their health.
+type countedLists struct {
+	web.ClusterReader
+	count atomic.Int32
+}
+
+func (c *countedLists) Clusters() []model.ClusterInfo {
+	c.count.Add(1)
+	return c.ClusterReader.Clusters()
+}
+
+// Among a thousand clusters, the list of all costs more than the write of a deployment.
+func TestWritesListNoClusters(t *testing.T) {
+	t.Parallel()
+	lists := new(countedLists)
+	a := start(t, options{deps: func(d *httpapi.Deps) { lists.ClusterReader, d.Clusters = d.Clusters, lists }})
+	a.must(a.putPackage("shop"), 201)
+	a.addCluster("edge-1", "http://edge-1")
+	for _, target := range []string{"edge-1", "mars"} {
+		for _, path := range []string{deps + "?dry_run=true", deps, applyPath} {
+			key := fmt.Sprintf("%s-%d", target, len(path))
+			got := a.must(a.do(call{"POST", path, deploymentJSON(key, "shop", target), nil}), 200)
+			if path == applyPath && strings.Contains(string(got.body), "known: edge-1") != (target == "mars") {
+				t.Errorf("apply for %s: got %s, want a warning only for an unknown target", target, got.body)
+			}
+		}
+	}
+	if got := lists.count.Load(); got != 0 {
+		t.Errorf("the writes listed all clusters %d times, want 0", got)
 	}
 }

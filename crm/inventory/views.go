@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"iter"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -73,6 +74,13 @@ func (s *snapshot) views() []ClusterView {
 		return true
 	})
 	return views
+}
+
+// Specs yields all clusters as they are stored, sorted by name. It copies nothing, so do not modify them.
+func (i *Inventory) Specs() iter.Seq[*model.Cluster] {
+	return func(yield func(*model.Cluster) bool) {
+		i.current.Load().clusters.Scan(func(_ string, entry *clusterEntry) bool { return entry.spec == nil || yield(entry.spec) })
+	}
 }
 
 // Cluster returns one cluster, and false when there is none of that name.

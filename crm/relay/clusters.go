@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
@@ -12,6 +13,8 @@ import (
 type ClusterInventory interface {
 	// Infos returns all clusters, sorted by name. The caller must not modify the result.
 	Infos() []model.ClusterInfo
+	// Specs yields all clusters as they are stored, sorted by name. The caller must not modify them.
+	Specs() iter.Seq[*model.Cluster]
 	// Cluster returns one cluster, and false when it does not exist.
 	Cluster(name string) (inventory.ClusterView, bool)
 	// Ailments returns a reason code for each deployment that needs attention in a cluster.
@@ -71,6 +74,9 @@ func (c *Clusters) Spec(name string) (model.Cluster, bool) {
 	view, ok := c.inventory.Cluster(name)
 	return view.Spec, ok
 }
+
+// Specs yields all clusters as they are stored, sorted by name. Do not modify them.
+func (c *Clusters) Specs() iter.Seq[*model.Cluster] { return c.inventory.Specs() }
 
 // WaitFor blocks until the view includes the given Raft log index, or until ctx ends.
 func (c *Clusters) WaitFor(ctx context.Context, index uint64) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -515,6 +517,14 @@ func (w *world) Infos() []model.ClusterInfo {
 		infos[i] = w.views[i].Info()
 	}
 	return infos
+}
+
+func (w *world) Specs() iter.Seq[*model.Cluster] {
+	var specs []*model.Cluster
+	for i := range w.views {
+		specs = append(specs, &w.views[i].Spec)
+	}
+	return slices.Values(specs)
 }
 
 func (w *world) WaitFor(context.Context, uint64) error { return nil }

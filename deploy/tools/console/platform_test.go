@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"net"
 	"strings"
@@ -328,6 +329,14 @@ func (k knownClusters) Cluster(name string) (model.ClusterInfo, bool) {
 }
 
 func (k knownClusters) Spec(string) (model.Cluster, bool) { return model.Cluster{}, false }
+
+func (k knownClusters) Specs() iter.Seq[*model.Cluster] {
+	var specs []*model.Cluster
+	for _, c := range k.clusters {
+		specs = append(specs, &model.Cluster{Name: c.Name, Protocol: c.Protocol, Environments: c.Environments})
+	}
+	return slices.Values(specs)
+}
 
 func (k knownClusters) WaitFor(context.Context, uint64) error { return nil }
 

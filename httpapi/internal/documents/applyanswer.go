@@ -3,6 +3,7 @@ package documents
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -281,18 +282,15 @@ func (o *applyAnswerBuilder) warnOfDeployments() {
 // unknownTargets warns about each target environment or cluster name in a deployment that matches neither a stored
 // cluster nor one in the manifest.
 func (a *applyRequest) unknownTargets(node *web.Node) []model.Problem {
-	if len(a.Deployments) == 0 {
-		return nil
-	}
-	known := plans.TargetNames(node)
+	known := sync.OnceValue(func() *manifest.Targets { return plans.TargetNames(node) }) // most targets are clusters
 	isCluster := func(name string) bool { return a.targets.IsCluster(name) || plans.IsCluster(node, name) }
-	isTarget := func(name string) bool { return known.Has(name) || a.targets.Has(name) || isCluster(name) }
+	isTarget := func(name string) bool { return a.targets.Has(name) || isCluster(name) || known().Has(name) }
 	var problems []model.Problem
 	for i := range a.Deployments {
 		d := &a.Deployments[i]
 		id := "deployment/" + d.Key
-		if text := known.Warning(slices.DeleteFunc(slices.Clone(d.TargetEnvs), isTarget)); text != "" {
-			problems = append(problems, model.Problem{Path: id, Message: text, Line: a.line(id, "target_envs")})
+		if unknown := slices.DeleteFunc(slices.Clone(d.TargetEnvs), isTarget); len(unknown) > 0 {
+			problems = append(problems, model.Problem{Path: id, Message: known().Warning(unknown), Line: a.line(id, "target_envs")})
 		}
 		for _, text := range manifest.UnusedNameWarnings(d, isCluster) {
 			problems = append(problems, model.Problem{Path: id, Message: text, Line: a.line(id, "")})

@@ -58,16 +58,17 @@ type clashSearch struct {
 	rq    web.Request
 	index uint64
 	after func(key string) (Subject, error)
-	// platforms holds the clusters that run the platform's own CRM; see Review.platformsIn.
-	platforms map[string]bool
-	known     map[string]holder
+	known map[string]holder
 }
 
-func (v *Review) findCollectionClashes(rq web.Request, index uint64, platforms map[string]bool, after func(key string) (Subject, error)) error {
-	if len(platforms) == 0 {
-		return nil
-	}
-	t := clashSearch{v, rq, index, after, platforms, map[string]holder{}}
+// isPlatform reports whether a registered cluster runs the platform's own CRM.
+func (t *clashSearch) isPlatform(cluster string) bool {
+	c, _ := t.rq.Node.Clusters.Spec(cluster)
+	return runsPlatform(&c)
+}
+
+func (v *Review) findCollectionClashes(rq web.Request, index uint64, after func(key string) (Subject, error)) error {
+	t := clashSearch{v, rq, index, after, map[string]holder{}}
 	if len(v.arriving) == 1 { // one plan costs less than a scan of all deployments
 		if ours, err := t.holder(v.arriving[0].Key); err != nil || len(ours.clusters) == 0 {
 			return err
@@ -219,14 +220,13 @@ func (t *clashSearch) clustersOf(s Subject) map[string]bool {
 			holds[u.Cluster] = true
 		}
 	}
-	maps.DeleteFunc(holds, func(cluster string, isHeld bool) bool { return !isHeld || !t.platforms[cluster] })
+	maps.DeleteFunc(holds, func(cluster string, isHeld bool) bool { return !isHeld || !t.isPlatform(cluster) })
 	// The plan does not know the clusters that this same write registers, so add them here.
 	d := &s.Deployment
 	class, _ := d.ClassIn(&s.pkg)
 	for _, c := range t.write.Set.Clusters {
-		isRegistered, isPlatform := t.platforms[c.Name]
 		takesAll := d.Everywhere() && len(d.TargetEnvs)+len(d.AvailableEnvs)+len(d.Placement.Selector)+len(d.Placement.Requirements) == 0
-		if isPlatform && !isRegistered && !isLeaving && plan.HasObjects(d, class) && (takesAll || slices.Contains(d.TargetEnvs, c.Name)) {
+		if runsPlatform(&c) && !t.isPlatform(c.Name) && !isLeaving && plan.HasObjects(d, class) && (takesAll || slices.Contains(d.TargetEnvs, c.Name)) {
 			holds[c.Name] = true
 		}
 	}

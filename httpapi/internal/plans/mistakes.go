@@ -137,37 +137,28 @@ func (v *Review) Finish(rq web.Request, index uint64, after func(key string) (Su
 		return nil, err
 	}
 	v.findCutPlacements(rq.Node)
-	platforms := v.platformsIn(rq.Node)
-	err := errors.Join(v.findRereleases(rq, after), v.findPersistentCopies(platforms, after), v.findCollectionClashes(rq, index, platforms, after))
+	err := v.findRereleases(rq, after)
+	if v.mayReachPlatform(rq.Node) {
+		err = errors.Join(err, v.findPersistentCopies(after), v.findCollectionClashes(rq, index, after))
+	}
 	return v.findings, err
 }
 
-// platformsIn returns the clusters that run the platform's own CRM, which is the only CRM that speaks gRPC. The map's
-// value is true for a cluster that is already registered, and false for one that the write registers.
-func (v *Review) platformsIn(node *web.Node) map[string]bool {
-	isRegistered := map[string]bool{}
-	if len(v.arriving) == 0 {
-		return isRegistered
-	}
-	for _, c := range v.write.Set.Clusters {
-		if c.Protocol == model.ProtocolGRPC {
-			isRegistered[c.Name] = false
-		}
-	}
-	for _, c := range node.Clusters.Clusters() {
-		if c.Protocol == model.ProtocolGRPC {
-			isRegistered[c.Name] = true
-		}
-	}
-	return isRegistered
+// runsPlatform reports whether a cluster runs the platform's own CRM, which is the only CRM that speaks gRPC.
+func runsPlatform(c *model.Cluster) bool { return c.Protocol == model.ProtocolGRPC }
+
+// mayReachPlatform reports whether the write may bring a deployment to the platform's own CRM, in a cluster that is
+// registered or that the write registers. Other CRMs decide for themselves where to keep objects.
+func (v *Review) mayReachPlatform(node *web.Node) bool {
+	registers := func(c model.Cluster) bool { return runsPlatform(&c) }
+	return len(v.arriving) > 0 && (slices.ContainsFunc(v.write.Set.Clusters, registers) || anyCluster(node, runsPlatform))
 }
 
 // findPersistentCopies finds the new deployments of persistent classes that would keep their objects in memory, because
-// they ask for several clusters. It does nothing if no cluster runs the platform's own CRM, because other CRMs decide
-// for themselves where to keep objects.
-func (v *Review) findPersistentCopies(platforms map[string]bool, after func(key string) (Subject, error)) error {
-	for i := 0; i < len(v.copied) && len(platforms) > 0; i++ {
-		s, err := after(v.copied[i])
+// they ask for several clusters.
+func (v *Review) findPersistentCopies(after func(key string) (Subject, error)) error {
+	for _, key := range v.copied {
+		s, err := after(key)
 		if err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func IsCluster(node *web.Node, name string) bool {
 // TargetNames returns the names of all clusters and their environments.
 func TargetNames(node *web.Node) *manifest.Targets {
 	var names manifest.Targets
-	for _, c := range node.Clusters.Clusters() {
+	for c := range node.Clusters.Specs() {
 		names.Add(c.Name, c.Environments)
 	}
 	return &names
@@ -77,17 +77,20 @@ func TargetNames(node *web.Node) *manifest.Targets {
 // environment, and not about to be registered.
 func UnknownTargets(node *web.Node, targets []string) []string {
 	var unknown []string
-	var clusters []model.ClusterInfo
 	for _, name := range targets {
-		if IsCluster(node, name) || slices.Contains(unknown, name) {
-			continue
-		}
-		if clusters == nil {
-			clusters = node.Clusters.Clusters()
-		}
-		if !slices.ContainsFunc(clusters, func(c model.ClusterInfo) bool { return slices.Contains(c.Environments, name) }) {
+		isInEnvironment := func(c *model.Cluster) bool { return slices.Contains(c.Environments, name) }
+		if !IsCluster(node, name) && !slices.Contains(unknown, name) && !anyCluster(node, isInEnvironment) {
 			unknown = append(unknown, name)
 		}
 	}
 	return unknown
+}
+
+func anyCluster(node *web.Node, matches func(*model.Cluster) bool) bool {
+	for c := range node.Clusters.Specs() {
+		if matches(c) {
+			return true
+		}
+	}
+	return false
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"iter"
 	"log/slog"
 	"net"
 	"net/http"
@@ -37,6 +38,9 @@ type ClusterReader interface {
 	Cluster(name string) (model.ClusterInfo, bool)
 	// Spec returns a cluster as it is stored.
 	Spec(name string) (model.Cluster, bool)
+	// Specs yields all clusters as they are stored, which must not be modified. A write uses it instead of Clusters,
+	// whose copies would cost more than the write itself in a large fleet.
+	Specs() iter.Seq[*model.Cluster]
 	// WaitFor blocks until this node's in-memory view of the clusters reflects the given log index, or until ctx is
 	// done.
 	WaitFor(ctx context.Context, index uint64) error
@@ -202,6 +206,8 @@ func (withoutClusters) Clusters() []model.ClusterInfo { return []model.ClusterIn
 func (withoutClusters) Cluster(string) (model.ClusterInfo, bool) { return model.ClusterInfo{}, false }
 
 func (withoutClusters) Spec(string) (model.Cluster, bool) { return model.Cluster{}, false }
+
+func (withoutClusters) Specs() iter.Seq[*model.Cluster] { return func(func(*model.Cluster) bool) {} }
 
 func (withoutClusters) WaitFor(context.Context, uint64) error { return nil }
 
