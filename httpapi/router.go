@@ -35,7 +35,7 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 		case rt.Verb != access.Read:
 			rt.Handle = s.origins.fromOwnPages(web.WarnUnknownParameters(rt.Handle))
 		case rt.Scope == access.ScopeMany || strings.HasPrefix(rt.Name, "list"):
-			rt.Handle = web.RefuseMisspelledFilters(rt.Handle)
+			rt.Handle = refuseMisspelledFilters(rt.Handle)
 		}
 		served := web.NewServedRoute(rt, web.NewRouteMetrics(s.node.Metrics, rt.Name))
 		hot.add(served)
@@ -91,4 +91,21 @@ func (h *hotRoutes) serve(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	h.s.handle(web.Request{Node: h.s.node, Ctx: ctx, FastPathParam: string(name)}, found)
+}
+
+// refuseMisspelledFilters is middleware for lists. A filter that is ignored matches everything, so a script would act
+// on documents that it did not mean. Parameters that resemble no known one only get a warning, because browsers and
+// proxies add their own.
+func refuseMisspelledFilters(next web.Handler) web.Handler {
+	return web.WarnUnknownParameters(func(rq web.Request) error {
+		if err := next(rq); err != nil {
+			return err
+		}
+		err := web.CheckFilters(rq)
+		if err != nil { // the error replaces the list
+			rq.Ctx.Response.Header.Del(fasthttp.HeaderContentEncoding)
+			rq.Ctx.Response.Header.Del(fasthttp.HeaderLink)
+		}
+		return err
+	})
 }

@@ -3,27 +3,8 @@ package web
 import (
 	"strings"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/oprc/oprc-pm/model"
 )
-
-// RefuseMisspelledFilters is middleware for lists. A filter that is ignored matches everything, so a script would act
-// on documents that it did not mean. Parameters that resemble no known one only get a warning, because browsers and
-// proxies add their own.
-func RefuseMisspelledFilters(next Handler) Handler {
-	return WarnUnknownParameters(func(rq Request) error {
-		if err := next(rq); err != nil {
-			return err
-		}
-		err := CheckFilters(rq)
-		if err != nil { // the error replaces the list
-			rq.Ctx.Response.Header.Del(fasthttp.HeaderContentEncoding)
-			rq.Ctx.Response.Header.Del(headerLink)
-		}
-		return err
-	})
-}
 
 // CheckFilters refuses a query parameter that resembles one that the handler has read. A handler that takes over the
 // connection must call it first.
