@@ -168,7 +168,8 @@ func TestAReadNeedsNoListOfPods(t *testing.T) { inBubble(t, testAReadNeedsNoList
 
 func testAReadNeedsNoListOfPods(t *testing.T) {
 	_, a := startCollecting(t)
-	const rounds = 8
+	// Periodic checks list pods too. Their jitter moves a few lists from one count to the other, however long it lasts.
+	const rounds = 24
 	listsWith := func(numbers ...int) uint64 {
 		before := a.Counts()["kube-list"]
 		for range rounds {
