@@ -226,7 +226,9 @@ func (t *clashSearch) clustersOf(s Subject) map[string]bool {
 	class, _ := d.ClassIn(&s.pkg)
 	for _, c := range t.write.Set.Clusters {
 		takesAll := d.Everywhere() && len(d.TargetEnvs)+len(d.AvailableEnvs)+len(d.Placement.Selector)+len(d.Placement.Requirements) == 0
-		if runsPlatform(&c) && !t.isPlatform(c.Name) && !isLeaving && plan.HasObjects(d, class) && (takesAll || slices.Contains(d.TargetEnvs, c.Name)) {
+		isNewPlatform := runsPlatform(&c) && !t.isPlatform(c.Name)
+		isTarget := takesAll || slices.Contains(d.TargetEnvs, c.Name)
+		if isNewPlatform && isTarget && !isLeaving && plan.HasObjects(d, class) {
 			holds[c.Name] = true
 		}
 	}
