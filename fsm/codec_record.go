@@ -113,3 +113,19 @@ func (d *decoder) recordDrops(c storage.EncodedRecord) storage.EncodedRecord {
 	}
 	return c
 }
+
+// recordSize estimates the encoded length of a record. A buffer that grew to it would leave as much garbage.
+func recordSize(c storage.EncodedRecord) int {
+	const names = 128 // of a unit or an event
+	size := len(c.Observed) + names*(len(c.Put)+len(c.Remove)+len(c.Events))
+	for i := range c.Put {
+		size += len(c.Put[i].Document)
+	}
+	for i := range c.Events {
+		size += len(c.Events[i].Members)
+	}
+	if c.Revision != nil {
+		size += len(c.Revision.Document)
+	}
+	return size
+}
