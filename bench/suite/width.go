@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/bench"
 	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // widthOptions describes the search for slow corners: everything that lists, applies, plans, waits, exports or promotes
@@ -160,6 +161,8 @@ type widthBed struct {
 	api *client.Client
 	// commandCPU is the processor time of all commands that have ended.
 	commandCPU time.Duration
+	// ownLists counts the lists that awaitRollouts has asked for, which are no part of the work.
+	ownLists float64
 }
 
 // withBed calls fn with a new node that has its clusters.
@@ -197,7 +200,7 @@ func (b *widthBed) addCost(ctx context.Context, w work, sum *cost) error {
 			if err := w.run(ctx, b); err != nil || !w.changes {
 				return err
 			}
-			return b.Host.Settle(ctx, b.Addr(), 300*time.Millisecond, b.Options.Limit)
+			return b.awaitRollouts(ctx)
 		})
 		sum.node += node
 		sum.caller += (bench.SelfCPU() + b.commandCPU - callers).Seconds()
@@ -214,6 +217,27 @@ func (b *widthBed) addCost(ctx context.Context, w work, sum *cost) error {
 	return err
 }
 
+// awaitRollouts waits until the node has stopped writing and all deployments run. A pause in the writes alone proves
+// nothing, because a slow sync or a slow cluster causes one too. It comes first so that the list is rarely needed twice.
+func (b *widthBed) awaitRollouts(ctx context.Context) error {
+	return b.Until(ctx, "all deployments running", 100*time.Millisecond, func(c *bench.Connection) (bool, string, error) {
+		if err := b.Host.Settle(ctx, b.Addr(), 300*time.Millisecond, b.Options.Limit); err != nil {
+			return false, "", err
+		}
+		var all []model.DeploymentSummary
+		b.ownLists++
+		if err := c.GetJSON(ctx, bench.DeploymentsPath+"?view=summary", &all); err != nil {
+			return false, "", err
+		}
+		for _, d := range all {
+			if d.State != model.StateRunning {
+				return false, d.Key + " is " + string(d.State), nil
+			}
+		}
+		return true, "", nil
+	})
+}
+
 // counters returns how many requests the node has served, apart from those of the measurement itself, and how many log
 // entries it has applied.
 func (b *widthBed) counters(ctx context.Context) (c cost, _ error) {
@@ -221,7 +245,7 @@ func (b *widthBed) counters(ctx context.Context) (c cost, _ error) {
 	if err != nil {
 		return c, err
 	}
-	c.entries = float64(index)
+	c.entries, c.requests = float64(index), -b.ownLists
 	text, err := bench.Send(ctx, b.Addr(), b.Host.Timeout(), "GET", "/metrics", nil)
 	for line := range strings.Lines(string(text)) {
 		name, _, _ := strings.Cut(line, " ")
