@@ -37,10 +37,9 @@ type entry struct {
 	// started.
 	absent int
 	begun  time.Time
-	// vitalsAsked is when the site was last asked for its vitals (such as disk usage and clock offset). guards is a
-	// hash of what the site's guards, the sidecars in the data grids' pods, reported in the last answer.
+	// vitalsAsked is when the site was last asked for its vitals (such as disk usage and clock offset).
 	vitalsAsked time.Time
-	guards      uint64
+	guards      guardDigests
 	// written holds, for each PersistentVolumeClaim, a fingerprint that changes when the data grid writes to the
 	// volume. It comes from the last vitals (kube.Vitals.WriteFingerprints). writtenAt is when those vitals were
 	// requested.

@@ -123,7 +123,7 @@ func (r *run) askVitals(ctx context.Context, e *entry, cluster string) {
 }
 
 // takeVitals stores a site's new vitals, and queues events for the alarms that have begun or ended. It reports whether
-// any guard (the sidecar in a data grid's pod) reports something different than in the previous vitals.
+// the site's units must be polled, because of a change at a guard (the sidecar in a data grid's pod).
 func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,8 +139,26 @@ func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 		wait.Wake(r.record)
 	}
 	r.m.metrics.showVitals(s.name, s.health.Vitals)
-	guardsChanged, e.guards = e.guards != found.GuardsDigest, found.GuardsDigest
-	return guardsChanged
+	return e.guards.update(found)
+}
+
+// guardDigests is what the last vitals of a site said about its guards.
+type guardDigests struct {
+	// findings and silent are GuardsDigest and SilentDigest of the last vitals. confirmedSilent is the last value of
+	// silent that came twice in a row.
+	findings, silent, confirmedSilent uint64
+}
+
+// update stores the digests of new vitals, and reports whether a guard has changed. A finding counts at once. Silence
+// counts only if the same guards miss two requests in a row, because guards are late when a site or its link is
+// overloaded, and polls would add to that load.
+func (g *guardDigests) update(found kube.Vitals) (changed bool) {
+	before := *g
+	g.findings, g.silent = found.GuardsDigest, found.SilentDigest
+	if g.silent == before.silent {
+		g.confirmedSilent = g.silent
+	}
+	return g.findings != before.findings || g.confirmedSilent != before.confirmedSilent
 }
 
 // Vitals returns the vitals of all sites by name. The map is empty on a node that is not the leader. The caller must

@@ -58,18 +58,15 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 	for i, report := range n.askGuards(ctx, guarded) {
 		if report == nil {
 			v.Partial = true
+			if guarded[i].guardState().Runs {
+				v.SilentDigest += hashOf(guarded[i].Metadata.UID)
+			}
 			continue
 		}
 		if report.WriteFingerprint != "" {
 			v.WriteFingerprints[guarded[i].Spec.claim()] = report.WriteFingerprint
 		}
-		// The field Published says which publications (sets of objects that the control plane sends to sites) the guard
-		// has received. Leave it out of the digest. The leader knows what it has delivered, and a changed digest would
-		// make it poll every unit, which costs more traffic than the deliveries.
-		report.Disk.Published = ""
-		digest := fnv.New64a()
-		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
-		v.GuardsDigest += digest.Sum64()
+		v.GuardsDigest += digestOfFindings(guarded[i].Metadata.UID, report.Disk)
 		if v.Disk == nil || report.Space.Percent() > v.Disk.Percent() {
 			v.Disk = &model.SiteDisk{DiskSpace: report.Space, Claim: guarded[i].Spec.claim()}
 		}
@@ -82,6 +79,28 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 		}
 	}
 	return v
+}
+
+// digestOfFindings returns one guard's share of tunnel.Vitals.GuardsDigest. When that sum changes, the leader polls
+// every unit of the site. So the share is 0 while the guard has found nothing wrong: the sum then stays the same when
+// a release adds the guard, or when it misses one request.
+func digestOfFindings(podUID string, disk model.UnitDisk) uint64 {
+	// The leader knows which publications it has delivered. The sync mode falls back only with a Reason, and a pod's
+	// file system never changes.
+	disk.Published, disk.Sync = "", ""
+	if disk.Reason == model.ReasonOtherFileSystem {
+		disk.Reason = ""
+	}
+	if disk == (model.UnitDisk{ServesObjects: true}) {
+		return 0
+	}
+	return hashOf(podUID, disk)
+}
+
+func hashOf(values ...any) uint64 {
+	hash := fnv.New64a()
+	_, _ = fmt.Fprint(hash, values...) // a hash never fails
+	return hash.Sum64()
 }
 
 // askGuards returns a report for each pod, or nil if its guard does not answer.

@@ -61,7 +61,8 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 	_, _ = control.SetWriteDeadline(time.Time{}), control.SetReadDeadline(time.Time{}) // otherwise the caller resumes sooner
 	for before := s.faults.get(); ctx.Err() == nil; {
 		now := s.faults.watch()
-		onlyGuardsNotice := now.Volumes == platform.DiskFull || now.Volumes == platform.DiskWasFull || now.Volumes == platform.GridHangs
+		onlyGuardsNotice := now.Volumes == platform.DiskFull || now.Volumes == platform.DiskWasFull || now.Volumes == platform.GridHangs ||
+			now.Volumes == platform.GuardsSilent || before.Volumes == platform.GuardsSilent && now.Volumes == ""
 		if now.Volumes != before.Volumes && !onlyGuardsNotice {
 			s.platform.TouchPods()
 		}

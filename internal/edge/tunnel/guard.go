@@ -63,9 +63,11 @@ type Vitals struct {
 	EvictedFor string           `json:"evicted_for,omitempty"`
 	Partial    bool             `json:"partial,omitempty"`
 	Images     model.SiteImages `json:"images,omitzero"`
-	// GuardsDigest is a hash of the Disk field of all GuardReports, or 0 without guards. A hash keeps the response from
-	// growing with the number of units.
+	// GuardsDigest is a hash of the Disk fields of the GuardReports. It may leave out the guards that have found nothing
+	// wrong. SilentDigest is a hash of the pods whose guard runs and has not responded. Each is 0 if it covers no guard.
+	// Hashes keep the response from growing with the number of units.
 	GuardsDigest uint64 `json:"guards,omitempty"`
+	SilentDigest uint64 `json:"silent,omitempty"`
 	// WriteFingerprints maps the name of each PersistentVolumeClaim to the GuardReport.WriteFingerprint of its volume,
 	// unless that is empty. The leader uses it to avoid asking an idle site for its object changes.
 	WriteFingerprints map[string]string `json:"written,omitempty"`

@@ -35,6 +35,8 @@ const (
 	DiskFull    VolumeFault = "disk-full"
 	DiskWasFull VolumeFault = "disk-was-full"
 	GridHangs   VolumeFault = "grid-hangs"
+	// GuardsSilent makes the guards close each connection without a report, while their containers keep running.
+	GuardsSilent VolumeFault = "guards-silent"
 	// RejectRootInitContainers refuses pods whose init container runs as user 0. RejectInitContainers refuses all pods
 	// that have an init container.
 	RejectRootInitContainers VolumeFault = "no-root"
@@ -45,7 +47,7 @@ const (
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldPlatformRelease, OldDataGrid, NoClaimOrLogAccess, NoDefaultStorageClass, ClaimsNeverBind, LostMachine, NoVolumeExpansion, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, RejectRootInitContainers, RejectInitContainers, RejectCPULimits}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldPlatformRelease, OldDataGrid, NoClaimOrLogAccess, NoDefaultStorageClass, ClaimsNeverBind, LostMachine, NoVolumeExpansion, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, GuardsSilent, RejectRootInitContainers, RejectInitContainers, RejectCPULimits}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil

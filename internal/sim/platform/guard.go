@@ -73,6 +73,8 @@ func (g Process) GuardReport() (disk model.UnitDisk, space model.DiskSpace, volu
 			disk.GridHangs = true
 		case DiskWasFull:
 			disk.Full = model.FullEarlier
+		case GuardsSilent:
+			return ErrEnded
 		}
 		return nil
 	})

@@ -63,7 +63,8 @@ server, and also serves /sim/objects and /sim/losses. With --count the clusters 
 platform, and each has its own gRPC port, counting up from --grpc-listen. Volumes are
 simulated too; the fault "volumes" is one of old-release, old-data-grid, old-role,
 no-default-class, never-binds, lost-machine, no-growth, openshift, torn-journal. For
-the guards of volumes, there are disk-full, disk-was-full, grid-hangs, no-root and no-init.`,
+the guards of volumes, there are disk-full, disk-was-full, grid-hangs, guards-silent,
+no-root and no-init.`,
 		Example: `  oprc-pm crm-sim --name oaas-1 --listen 127.0.0.1:8081
   oprc-pm crm-sim --name oaas-2 --listen 127.0.0.1:8082 --grpc-listen 127.0.0.1:8083
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2
