@@ -35,7 +35,7 @@ require (
 	github.com/tidwall/btree v1.8.2
 	github.com/valyala/fasthttp v1.81.0
 	github.com/zeebo/xxh3 v1.2.1
-	github.com/zitadel/oidc/v3 v3.57.2
+	github.com/zitadel/oidc/v3 v3.57.3
 	go.etcd.io/bbolt v1.5.1
 	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/v3 v3.7.5
