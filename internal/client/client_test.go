@@ -495,15 +495,14 @@ func TestAProxysErrorRepeatsNoUndo(t *testing.T) {
 // Expected: An order goes to the next one, unless it concerns the node that receives it.
 func TestOrdersPassADeadServer(t *testing.T) {
 	t.Parallel()
-	dead := httptest.NewServer(http.NotFoundHandler())
-	dead.Close()
+	const dead = "http://127.0.0.1:1" // the port of a closed server could go to the server of another test
 	for aboutServer, want := range map[bool]int32{false: 1, true: 0} {
 		var orders atomic.Int32
 		alive := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			orders.Add(1)
 			answer(w, 200, `{}`)
 		})
-		_, err := newClient(t, nil, dead.URL, alive).Do(t.Context(), Request{Method: http.MethodPost, Path: "/order", NoRetry: true, AboutServer: aboutServer})
+		_, err := newClient(t, nil, dead, alive).Do(t.Context(), Request{Method: http.MethodPost, Path: "/order", NoRetry: true, AboutServer: aboutServer})
 		if got := orders.Load(); got != want || (err != nil) != aboutServer {
 			t.Errorf("about the server: %t: got %d orders and %v, want %d", aboutServer, got, err, want)
 		}
