@@ -117,7 +117,8 @@ func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) 
 // BaseOfMerge chooses the backup to which collected changes should be applied. That is normally newest. But if the site
 // has since begun a later epoch than the one that newest belongs to, BaseOfMerge returns the later epoch's first
 // backup, provided that the list among contains it. Such a backup can sort before newest if a wrong clock dated it too
-// early or in the future.
+// early or in the future. The feed's index decides which epoch is the later one. Their ids can't, because a leader
+// with a slow clock does not know of an epoch that its predecessor began and failed to record.
 func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup) Backup {
 	own, err := a.positionOf(ctx, newest)
 	if err != nil {
@@ -128,7 +129,7 @@ func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup
 			continue
 		}
 		at, _ := a.positionOf(ctx, b) // without it, b is no base
-		if at.Epoch <= own.Epoch {
+		if at.Epoch == "" || at.Epoch == own.Epoch {
 			continue
 		}
 		index, _ := a.feedOf(path.Dir(b.folder)).ReadIndex(ctx)

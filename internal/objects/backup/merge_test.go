@@ -152,7 +152,8 @@ func TestASlowClockShortensNoMergeInSilence(t *testing.T) {
 }
 
 // withMisdatedEpoch has a shop with a backup from before its collection. The backup that began its epoch is dated wrongly.
-func withMisdatedEpoch(t *testing.T, by time.Duration, test func(*chain)) {
+// The earlier backup belongs to the epoch unrecorded, or to none if that is "".
+func withMisdatedEpoch(t *testing.T, by time.Duration, unrecorded string, test func(*chain)) {
 	inChain(t, 1, 3, "24h", func(c *chain) {
 		c.sites = c.sites[:1]
 		c.sellFor(10)
@@ -170,25 +171,38 @@ func withMisdatedEpoch(t *testing.T, by time.Duration, test func(*chain)) {
 					c.must(os.Remove(name))
 				}
 			}
+			if unrecorded != "" && !b.has(firstSuffix) {
+				name := filepath.Join(c.Destinations[0].Directory, rootFolder, b.folder, b.ID)
+				c.must(os.WriteFile(name+positionSuffix, fmt.Appendf(nil, `{"epoch":%q}`, unrecorded), 0o600))
+				c.must(os.WriteFile(name+firstSuffix, nil, 0o600))
+			}
 		}
 		test(c)
 	})
 }
 
 // Fault: A leader whose clock is two hours slow or fast begins an epoch, so another backup counts as the newest.
+// That backup may have begun an epoch with a later id, which its leader could not record in sites.json.
 // Expected: The merge has all sales, and so has the loss after a dead disk.
 func TestAMisdatedEpochKeepsItsChanges(t *testing.T) {
-	for _, by := range []time.Duration{-2 * time.Hour, 2 * time.Hour} {
-		t.Run(fmt.Sprint("merge ", by), func(t *testing.T) {
-			withMisdatedEpoch(t, by, func(c *chain) {
+	for name, tc := range map[string]struct {
+		by         time.Duration
+		unrecorded string
+	}{
+		"slow":                           {-2 * time.Hour, ""},
+		"fast":                           {2 * time.Hour, ""},
+		"slow after an unrecorded epoch": {-2 * time.Hour, "20000101T020000Z-00000000"},
+	} {
+		t.Run("merge, "+name, func(t *testing.T) {
+			withMisdatedEpoch(t, tc.by, tc.unrecorded, func(c *chain) {
 				list := c.list("s0")
 				b, err := c.Merge(c.Context(), nil, c.BaseOfMerge(c.Context(), list[0], list), time.Time{})
 				c.must(err)
 				c.hasAllSales(b, c.disks["s0"])
 			})
 		})
-		t.Run(fmt.Sprint("loss ", by), func(t *testing.T) {
-			withMisdatedEpoch(t, by, func(c *chain) {
+		t.Run("loss, "+name, func(t *testing.T) {
+			withMisdatedEpoch(t, tc.by, tc.unrecorded, func(c *chain) {
 				dead := c.disks["s0"]
 				c.disks["s0"] = &disk{}
 				c.elect(0)
@@ -219,7 +233,7 @@ func (c *chain) hasAllSales(b Backup, d *disk) {
 // Fault: The clock of a leader is a year ahead, so all changes have expired for it.
 // Expected: A backup has all collected sales before the files are removed.
 func TestAFastClockExpiresNoSale(t *testing.T) {
-	withMisdatedEpoch(t, -2*time.Hour, func(c *chain) {
+	withMisdatedEpoch(t, -2*time.Hour, "", func(c *chain) {
 		c.must(c.removeBefore(c.Context(), c.feedOf("till/default"), c.subject(), time.Now().AddDate(1, 0, 0)))
 		if files := c.sharedFiles(); len(files) > 0 {
 			c.Fatalf("got %d files, want none", len(files))
