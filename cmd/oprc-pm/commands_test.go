@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
@@ -100,6 +101,24 @@ func TestCompletionScripts(t *testing.T) {
 		check.Stdin = strings.NewReader(r.out)
 		if out, err := check.CombinedOutput(); err != nil {
 			t.Errorf("bash does not take the script: %v\n%s", err, out)
+		}
+	}
+}
+
+// Fault: cobra never forgets a flag that has a completion, so each command of a test would leak its tree of commands.
+// Expected: Only a request for completions registers them.
+func TestFlagsAreCompletedOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for verb, want := range map[string]bool{"get": false, cobra.ShellCompRequestCmd: true, cobra.ShellCompNoDescRequestCmd: true} {
+		got := false
+		everyCommand(rootCommand(&cli.Env{Args: []string{verb}}), func(cmd *cobra.Command) {
+			cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+				_, isRegistered := cmd.GetFlagCompletionFunc(flag.Name)
+				got = got || isRegistered
+			})
+		})
+		if got != want {
+			t.Errorf("%s: got completions: %t, want %t", verb, got, want)
 		}
 	}
 }

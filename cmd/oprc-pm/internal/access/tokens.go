@@ -66,7 +66,7 @@ auth.grants_file, so that an installation has an admin from its first start.`,
 	cmd.Flags().StringVar(&role, "role", "", "viewer, publisher, developer, releaser, operator or admin")
 	cmd.Flags().StringVar(&file, "grants-file", "", "write a new `FILE` for auth.grants_file instead of calling a server")
 	cmd.Flags().DurationVar(&lifetime, "ttl", lifetime, "how long the token is valid")
-	cli.FixedCompletion(cmd, "role", "viewer", "publisher", "developer", "operator", "admin")
+	p.FixedCompletion(cmd, "role", "viewer", "publisher", "developer", "operator", "admin")
 	return cmd
 }
 

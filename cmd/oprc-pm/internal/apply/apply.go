@@ -99,7 +99,7 @@ command that creates it, and keeps waiting.`,
 	LoseObjectsFlag(cmd, &o.lose)
 	pruneFlags(cmd, &o.prune)
 	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
-	cli.FixedCompletion(cmd, "dry-run", "none", "client", "server")
+	p.FixedCompletion(cmd, "dry-run", "none", "client", "server")
 	return cmd
 }
 

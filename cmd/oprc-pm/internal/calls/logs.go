@@ -46,7 +46,7 @@ needs access to Kubernetes (see clusters access).`,
 	cmd.Flags().BoolVar(&q.Previous, "previous", false, "show the containers that ran before the last crash")
 	cmd.Flags().StringVar(&q.Cluster, "cluster", "", "show this cluster only")
 	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "number of recent lines to show for each pod; 0 with -f shows only new ones")
-	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
+	p.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, also of new pods, until interrupted")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -9,7 +10,7 @@ import (
 // OutputFlag declares -o with the formats of a list. The command, whose RunE must be set by now,
 // refuses any other format before it runs.
 func (p *Env) OutputFlag(cmd *cobra.Command, output *string) {
-	UncheckedOutputFlag(cmd, output)
+	p.UncheckedOutputFlag(cmd, output)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := CheckOutput(*output); err != nil {
@@ -20,9 +21,9 @@ func (p *Env) OutputFlag(cmd *cobra.Command, output *string) {
 }
 
 // UncheckedOutputFlag only declares -o, for a command that calls CheckOutput after other checks.
-func UncheckedOutputFlag(cmd *cobra.Command, output *string) {
+func (p *Env) UncheckedOutputFlag(cmd *cobra.Command, output *string) {
 	cmd.Flags().StringVarP(output, "output", "o", OutputTable, "table, wide, json or yaml")
-	FixedCompletion(cmd, "output", outputFormats...)
+	p.FixedCompletion(cmd, "output", outputFormats...)
 }
 
 // FileFlag declares -f.
@@ -40,12 +41,17 @@ func WaitFlag(cmd *cobra.Command, wait *time.Duration, usage string) {
 }
 
 // FixedCompletion completes a flag from a list.
-func FixedCompletion(cmd *cobra.Command, flag string, values ...string) {
-	FlagCompletion(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+func (p *Env) FixedCompletion(cmd *cobra.Command, flag string, values ...string) {
+	p.FlagCompletion(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// FlagCompletion completes the values of a flag, which must be declared already.
-func FlagCompletion(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
+// FlagCompletion completes the values of a flag, which must be declared already. It does nothing unless a shell is
+// asking for completions, because cobra keeps each registered flag, and so the whole tree of commands, in a global map.
+// A test process that runs thousands of commands would run out of memory.
+func (p *Env) FlagCompletion(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
+	if !slices.Contains(p.Args, cobra.ShellCompRequestCmd) && !slices.Contains(p.Args, cobra.ShellCompNoDescRequestCmd) {
+		return
+	}
 	if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
 		panic(err) // the flag is not declared: a bug in the caller
 	}

@@ -41,7 +41,7 @@ To move a class from memory to a volume, under the same name:
 func (p commands) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Command {
 	cmd.ValidArgsFunction = show.CompleteFirst(p.Env, 1, client.Deployments)
 	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
-	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
+	p.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if strings.Contains(*cluster, ",") && cmd.Flags().Lookup("all-clusters") == nil {
 			return cli.Usagef("this command takes one cluster; export, import, backups and restore take many")

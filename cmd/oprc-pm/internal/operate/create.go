@@ -100,8 +100,8 @@ crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
 	f.StringVar(&o.kubeContext, "kube-context", "", "context of the kubeconfig, if not its current one; implies --kubernetes")
 	f.BoolVar(&o.ignoreIfThere, "ignore-existing", false, "if the cluster already exists, succeed and leave it unchanged")
 	cli.WaitFlag(cmd, &o.waitUntilHealthy, "wait up to this long until the cluster is healthy")
-	cli.FixedCompletion(cmd, "protocol", string(model.ProtocolHTTP), string(model.ProtocolGRPC))
-	cli.FixedCompletion(cmd, "auth", "none", "bearer", "basic", "certificate")
+	p.FixedCompletion(cmd, "protocol", string(model.ProtocolHTTP), string(model.ProtocolGRPC))
+	p.FixedCompletion(cmd, "auth", "none", "bearer", "basic", "certificate")
 	return cmd
 }
 

@@ -73,9 +73,9 @@ is stuck.`,
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
 	flags.DurationVar(&o.unitStart, "unit-start", defaults.UnitStartupTime, "how long a unit takes to come up")
 	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.StepTimeout, "maximum simulated time for each step, not counting waits for windows")
-	cli.UncheckedOutputFlag(cmd, &o.output)
+	p.UncheckedOutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
-		cli.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))
+		p.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))
 	}
 	return cmd
 }

@@ -70,7 +70,7 @@ there are then forgotten, not stopped.
 	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster even if it has recorded units or deployments name it")
 	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "do not fail if a resource does not exist")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask on a terminal")
-	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
+	p.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "server or client (both show what would be deleted, and delete nothing), or none")
 	cmd.Flags().Lookup("dry-run").NoOptDefVal = "server"
 	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the deployments are gone from every cluster")

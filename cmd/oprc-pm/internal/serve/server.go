@@ -55,19 +55,19 @@ repairs it.`,
   oprc-pm server --insecure --node-name n2 --join n1:7946,n3:7946 --bootstrap-expect 3`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
-	settings := settingFlags(cmd)
+	settings := p.settingFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return p.server(cmd, o, settings) }
 	flags := cmd.Flags()
 	flags.StringVar(&o.configFile, "config", "", "`FILE` with settings, in YAML, TOML or JSON")
 	flags.StringVar(&o.profile, "profile", p.Getenv("OPRC_PROFILE"), "`NAME` of the profile that supplies the base settings, development or production (OPRC_PROFILE)")
-	cli.FixedCompletion(cmd, "profile", profiles.Profiles()...)
+	p.FixedCompletion(cmd, "profile", profiles.Profiles()...)
 	flags.BoolVar(&o.printConfig, "print-config", false, "print the effective settings, with secrets masked, and exit")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
 }
 
 // settingFlags adds the flags of the settings to cmd.
-func settingFlags(cmd *cobra.Command) []*config.Flag {
+func (p commands) settingFlags(cmd *cobra.Command) []*config.Flag {
 	settings := config.Flags()
 	for _, f := range settings {
 		flag := cmd.Flags().VarPF(f, f.Name, "", f.Usage)
@@ -75,7 +75,7 @@ func settingFlags(cmd *cobra.Command) []*config.Flag {
 			flag.NoOptDefVal = "true"
 		}
 		if len(f.Choices) > 0 {
-			cli.FixedCompletion(cmd, f.Name, f.Choices...)
+			p.FixedCompletion(cmd, f.Name, f.Choices...)
 		}
 	}
 	return settings

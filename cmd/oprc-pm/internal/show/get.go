@@ -78,15 +78,15 @@ change is one line, in the format of the API.`,
 		},
 	})
 	cmd.Flags().StringVarP(&o.output, "output", "o", cli.OutputTable, "table, wide, json, yaml, name or jsonpath=TEMPLATE")
-	cli.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, jsonpath.OutputName, jsonpath.OutputJSONPath+"=")
+	p.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, jsonpath.OutputName, jsonpath.OutputJSONPath+"=")
 	cmd.Flags().BoolVar(&o.noHeaders, "no-headers", false, "print tables without their first line")
 	cmd.Flags().StringArrayVarP(&o.selectors, "selector", "l", nil, "clusters whose labels fit a `SELECTOR`, such as zone=eu,tier!=edge or 'zone in (eu,us)'; if it is repeated, all must fit")
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "maximum number of items (0: all; for events, the newest 500)")
 	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
 	addFilterFlags(cmd)
-	cli.FlagCompletion(cmd, "cluster", CompleteNames(p.Env, client.Clusters))
-	cli.FixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
+	p.FlagCompletion(cmd, "cluster", CompleteNames(p.Env, client.Clusters))
+	p.FixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
 	return cmd
 }
 
