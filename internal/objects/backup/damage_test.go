@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
+
 	"github.com/oprc/oprc-pm/internal/destination"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -92,6 +96,21 @@ func TestVanishedBackupsAreReported(t *testing.T) {
 		w.must(os.RemoveAll(w.Destinations[0].Directory))
 		w.elect()
 		w.warns(model.ReasonObjectBackupVanished, 2)
+	})
+}
+
+// Fault: A listing begins just before a backup is stored, with no time between them, and ends after that backup.
+// Expected: The backup that it lacks is not said to have vanished.
+func TestAnOvertakenListingHasLostNothing(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		k := &keeper{Scheduler: NewScheduler(Deps{Archive: w.Archive, Metrics: metrics.NewSet()}), key: w.subject().Key}
+		k.read(w.Context())
+		earlier := k.list(w.Context(), listing{})
+		_, _, err := w.BackUpOnRequest(w.Context(), w.subject(), "s0", func(context.Context, objects.Output) (int, error) { return 0, nil })
+		w.must(err)
+		k.learn(w.Context(), k.list(w.Context(), listing{}))
+		k.learn(w.Context(), earlier)
+		w.warns(model.ReasonObjectBackupVanished, 0)
 	})
 }
 

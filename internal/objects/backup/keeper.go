@@ -40,6 +40,9 @@ type keeper struct {
 	// signals that an attempt has given up its slot, because it mostly waits for a slow site.
 	working     atomic.Int32
 	slotYielded chan struct{}
+	// listings numbers the listings of the destinations as they begin, because they may end in another order. Their
+	// times would not do, because two can be equal.
+	listings atomic.Uint64
 
 	// subject is the deployment as it was last read. Attempt goroutines read it too, so the value is replaced and never
 	// modified.
@@ -232,13 +235,13 @@ func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow
 	s, archive := k.subject.Load(), k.deps.Archive
 	shelves = map[int]listingSummary{}
 	list := func(i int) bool {
-		began, d := time.Now(), archive.Destinations[i]
+		number, d := k.listings.Add(1), archive.Destinations[i]
 		found, _, err := d.scan(ctx, s.folderOf(cluster))
 		if err != nil {
 			failed = d.failure(err)
 			return false
 		}
-		shelves[i] = summarizeListing(s, began, found)
+		shelves[i] = summarizeListing(s, number, found)
 		return true
 	}
 	var due []Destination

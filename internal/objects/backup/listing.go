@@ -24,7 +24,8 @@ const (
 
 // listing is one listing of a deployment's backups at the destinations, with its results.
 type listing struct {
-	began time.Time
+	// number is from keeper.listings.
+	number uint64
 	// only has the clusters that were listed, or is nil for all.
 	only []string
 	// found holds the listed backups, first by the index of the destination and then by folder. A destination that
@@ -73,7 +74,7 @@ func (k *keeper) nextListing() (_ listing, exists bool) {
 // backups still lack (see Archive.mark).
 func (k *keeper) list(ctx context.Context, l listing) listing {
 	s, archive := k.subject.Load(), k.deps.Archive
-	l.began, l.found = time.Now(), map[int]map[string][]Backup{}
+	l.number, l.found = k.listings.Add(1), map[int]map[string][]Backup{}
 	for i, d := range archive.Destinations {
 		byFolder, err := l.read(ctx, d, s)
 		if err != nil {
@@ -133,7 +134,7 @@ func (k *keeper) learn(ctx context.Context, l listing) {
 		}
 		for _, one := range k.series {
 			if l.covers(one.cluster) {
-				k.updateSummary(ctx, one, i, summarizeListing(s, l.began, byFolder[s.folderOf(one.cluster)]))
+				k.updateSummary(ctx, one, i, summarizeListing(s, l.number, byFolder[s.folderOf(one.cluster)]))
 			}
 		}
 	}

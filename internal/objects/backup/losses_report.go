@@ -103,7 +103,7 @@ func (k *keeper) isDecided(s *Subject, one *series, unit *model.UnitStatus) bool
 func (one *series) openLosses() (open int, isListed bool) {
 	var isOpen map[string]bool
 	for _, f := range one.summaries {
-		isListed = isListed || !f.listed.IsZero()
+		isListed = isListed || f.number != 0
 		for id, here := range f.isOpen {
 			if isOpen == nil {
 				isOpen = map[string]bool{}

@@ -90,7 +90,7 @@ func (k *keeper) status(s *Subject) model.BackupStatus {
 	sum, listed := model.BackupStatus{Clusters: len(k.series)}, false
 	for _, one := range k.series {
 		sum.OverdueAt = earlier(sum.OverdueAt, one.deadline(s))
-		listed = listed || slices.ContainsFunc(one.summaries, func(f listingSummary) bool { return !f.listed.IsZero() })
+		listed = listed || slices.ContainsFunc(one.summaries, func(f listingSummary) bool { return f.number != 0 })
 		if b := one.newest(); b.ID == "" {
 			sum.Missing++
 		} else {

@@ -36,8 +36,8 @@ type series struct {
 // listingSummary summarizes the backups of one cluster at one destination. The zero value means that the destination
 // has not been listed yet.
 type listingSummary struct {
-	// listed is when the listing began.
-	listed time.Time
+	// number is that of the listing; see keeper.listings.
+	number uint64
 	// newest is the deployment's newest backup at the destination, or empty if there is none. scheduled is the time of
 	// the newest scheduled backup.
 	newest    model.ObjectBackup
@@ -57,8 +57,8 @@ type listingSummary struct {
 }
 
 // summarizeListing summarizes backups that are sorted from old to new.
-func summarizeListing(s *Subject, listed time.Time, found []Backup) listingSummary {
-	sum := listingSummary{listed: listed, found: found}
+func summarizeListing(s *Subject, number uint64, found []Backup) listingSummary {
+	sum := listingSummary{number: number, found: found}
 	for _, b := range found {
 		if b.Loss != nil {
 			if sum.isOpen == nil {

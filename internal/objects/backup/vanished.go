@@ -15,7 +15,7 @@ import (
 // a later listing. It warns if the previously newest backup has vanished.
 func (k *keeper) updateSummary(ctx context.Context, one *series, destination int, f listingSummary) {
 	before := one.summaries[destination]
-	if f.listed.Before(before.listed) {
+	if f.number < before.number {
 		return
 	}
 	if last := before.newest; last.ID != "" && hasVanished(last, f.found, k.subject.Load().EffectiveBackup().Kept()) {
