@@ -28,7 +28,7 @@ import (
 //	ID.before-REVISION             exists if it was made just before that revision changed the cluster
 //	ID.left-REVISION               exists if it was made just before a unit of that revision left the cluster
 //	ID.returned-REVISION-CREATED   exists if the cluster then returned with that newer revision
-//	ID.rejected-CONTENT            exists if the revision that followed was rejected; CONTENT is its template, or its group's
+//	ID.rejected-CONTENT            exists if the revision that followed was rejected; see Subject.rejectedContent
 //	ID.replaced                    exists if it has the objects that a restore replaced
 //	ID.rescued                     exists if it was made because the volume had been full
 //	ID.merged                      exists if it was made of an earlier backup and the changes since then

@@ -31,12 +31,25 @@ func (a *Archive) mark(ctx context.Context, d Destination, s *Subject, found []B
 			b.Before, b.returnedTo = r.Revision, r.CreatedAt.Unix()
 			note(b, fmt.Sprintf(returnedSuffix, b.Before, b.returnedTo))
 		}
-		if r := s.history.Find(b.Before); r != nil && b.rejected == "" && s.precedes(b, r.Revision) && slices.Contains(s.rejected, r.Revision) {
-			b.rejected = cmp.Or(r.Group.Content, r.Template) // a member may have one template in all of its group's releases
-			note(b, rejectedSuffix+b.rejected)
+		if b.Before != 0 && b.rejected == "" && s.precedes(b, b.Before) {
+			if b.rejected = s.rejectedContent(b.Before); b.rejected != "" {
+				note(b, rejectedSuffix+b.rejected)
+			}
 		}
 	}
 	return failed
+}
+
+// rejectedContent identifies the content of a revision if that is rejected, and otherwise returns "". A rollback can
+// reject a revision that the state has already dropped. Its content is then unknown, so its number stands for it.
+func (s *Subject) rejectedContent(number uint64) string {
+	switch r := s.history.Find(number); {
+	case r == nil && s.history.Rejects(number):
+		return fmt.Sprint("revision-", number)
+	case slices.Contains(s.rejected, number):
+		return cmp.Or(r.Group.Content, r.Template) // a member may have one template in all of its group's releases
+	}
+	return ""
 }
 
 // awaitsReturn reports whether b was created as its unit left the site, and the site is not known to have got a newer

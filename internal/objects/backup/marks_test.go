@@ -104,6 +104,22 @@ func TestARejectionOutlastsItsRevision(t *testing.T) {
 	})
 }
 
+// Fault: So many revisions follow a release that the state drops it. Then a rollback goes back past it.
+// Expected: The backup before that release stays.
+func TestARollbackRejectsADroppedRevision(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.revise("good", "")
+		w.release("bad")
+		w.change(storage.RecordUnitStatus{Revision: &model.Revision{Revision: 20, DeploymentKey: "till"}, DropRevisions: []uint64{2}})
+		w.revise("good", model.ReturnCause(1))
+		for i := range 4 {
+			w.release(fmt.Sprint("fine", i))
+		}
+		w.answersBefore(2, 23, 24, 25)
+	})
+}
+
 // Fault: A site is drained for days and misses two releases. Later it is drained again, and returns unchanged.
 // Expected: The first backup precedes only the revision of the return, and the second one precedes none.
 func TestTheBackupOfADrainedSite(t *testing.T) {
