@@ -32,7 +32,8 @@ func (a *Archive) mark(ctx context.Context, d Destination, s *Subject, found []B
 			note(b, fmt.Sprintf(returnedSuffix, b.Before, b.returnedTo))
 		}
 		if b.Before != 0 && b.rejected == "" && s.precedes(b, b.Before) {
-			if b.rejected = s.rejectedContent(b.Before); b.rejected != "" {
+			b.rejected = s.rejectedContent(b.Before)
+			if b.rejected != "" {
 				note(b, rejectedSuffix+b.rejected)
 			}
 		}
